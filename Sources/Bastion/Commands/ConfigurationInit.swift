@@ -111,7 +111,8 @@ package struct ConfigurationInit: Sendable {
     /// What concerns the whole cluster, from a member; values that are defaults are not written.
     private func adopt(_ member: String, _ token: Secret?, _ values: inout [String: String]) async throws(BastionError) {
         var own = try check(ConfigurationText(values).text)
-        own.api.authToken = token
+        own.api.authToken = token ?? own.api.authToken
+        if let path = own.raft.secretFile, access(path, F_OK) == 0 { own.raft.secret = try ConfigurationInit.token(in: path) }
         let shared = try await SharedConfiguration.fetch(from: member, own: own)
         let defaults = Dictionary(own.settings.map { ($0.key, $0.value) }) { first, _ in first }
         // What only makes sense together with a key of the node's own: certificates, the interface of the virtual address.

@@ -12,7 +12,9 @@ package struct RecoveryEntry: Sendable {
 
     package init(configurationPath: String) { self.configurationPath = configurationPath }
 
-    private func site() throws(BastionError) -> RecoverySite { try RecoverySite(configurationPath: configurationPath) }
+    private func site(tokenFiles: TokenFileAccess = .standard) throws(BastionError) -> RecoverySite {
+        try RecoverySite(configurationPath: configurationPath, tokenFiles: tokenFiles)
+    }
 
     // MARK: restore --bootstrap
 
@@ -54,18 +56,18 @@ package struct RecoveryEntry: Sendable {
     /// An archive can be looked at on a machine without configuration.
     private func configurationIfAny() throws(BastionError) -> NodeConfiguration? {
         guard TextFiles.read(configurationPath) != nil else { return nil }
-        return try site().configuration
+        return try site(tokenFiles: .skip).configuration
     }
 
     // MARK: undo
 
     package func planUndo() throws(BastionError) -> OperationRehearsal {
-        let site = try site()
+        let site = try site(tokenFiles: .skip)
         return OperationRehearsal(RestoreText.undo(try RestoreUndo(site: site).plan(), site, isDone: false), name: site.clusterName)
     }
 
     package func undo() throws(BastionError) -> OperationResult {
-        let site = try site()
+        let site = try site(tokenFiles: .skip)
         let undo = RestoreUndo(site: site)
         let plan = try undo.plan()
         try undo.carryOut(plan)

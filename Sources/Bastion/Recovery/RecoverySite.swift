@@ -18,13 +18,17 @@ package struct RecoverySite: Sendable {
     package var node: NodeName { configuration.node.name }
     var clusterName: String { configuration.cluster.name }
 
+    /// Reads the configuration as the daemon does, so that the other members recognise this node.
+    ///
+    /// - Parameter tokenFiles: `.skip` only for work that contacts no member.
     /// - Throws: `.invalidConfiguration`.
     package init(
-        configurationPath: String, passed: @escaping @Sendable (DirectorySwap.Step) -> Void = { _ in }
+        configurationPath: String, tokenFiles: TokenFileAccess = .standard,
+        passed: @escaping @Sendable (DirectorySwap.Step) -> Void = { _ in }
     ) throws(BastionError) {
         let configuration: NodeConfiguration
         do throws(ConfigurationErrors) {
-            configuration = try ConfigurationFile.load(path: configurationPath, tokenFiles: .skip).configuration
+            configuration = try ConfigurationFile.load(path: configurationPath, tokenFiles: tokenFiles).configuration
         } catch {
             throw error.bastionError
         }

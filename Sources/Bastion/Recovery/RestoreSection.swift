@@ -43,7 +43,7 @@ package struct RestoreSection: Sendable {
 
     /// - Parameter directory: Where archives are looked for instead of `backup.dir`.
     package func plan(_ word: String, in directory: String?, overrides: [String]) async throws(BastionError) -> Plan {
-        let site = try RecoverySite(configurationPath: configurationPath)
+        let site = try RecoverySite(configurationPath: configurationPath, tokenFiles: .skip)
         let folder = BackupFolder(directory, of: site)
         let source = try RestoreSource.open(word, folder, mayBeUnsealed: overrides.contains("unsealed"))
         let present = try await invoke("pgconfig.get", .object([]))

@@ -34,7 +34,7 @@ struct LocalStateReader: Sendable {
     }
 
     private var clusterName: String {
-        do throws(BastionError) { return try RecoverySite(configurationPath: configurationPath).clusterName } catch {
+        do throws(BastionError) { return try RecoverySite(configurationPath: configurationPath, tokenFiles: .skip).clusterName } catch {
             // What a configuration without a name has.
             return "main"
         }
@@ -43,7 +43,10 @@ struct LocalStateReader: Sendable {
     func read() async -> JSONValue {
         do throws(BastionError) {
             guard access(configurationPath, F_OK) == 0 else { return document(nil) }
-            return await read(try RecoverySite(configurationPath: configurationPath))
+            // Without the token file the configuration is invalid, as for the daemon, but still says where to look.
+            let isValid = ConfigurationEntry.validate(configurationPath).errors.isEmpty
+            let site = try RecoverySite(configurationPath: configurationPath, tokenFiles: isValid ? .standard : .skip)
+            return await read(site, isConfigurationValid: isValid)
         } catch {
             return document(false)
         }
@@ -59,7 +62,7 @@ struct LocalStateReader: Sendable {
         ])
     }
 
-    private func read(_ site: RecoverySite) async -> JSONValue {
+    private func read(_ site: RecoverySite, isConfigurationValid: Bool) async -> JSONValue {
         let configuration = site.configuration
         let isRunning = isDaemonRunning(site)
         let directory = isRunning ? nil : stopped(site)
@@ -72,7 +75,8 @@ struct LocalStateReader: Sendable {
                 "guard_running",
                 .bool(SandboxProcesses.find(arguments: ["guard", "--state-dir", configuration.node.stateDirectory]) != nil)
             ),
-            ("config_valid", .bool(true)), ("ports_free", .bool(ports.allSatisfy { $0.state != .taken })), ("clock_synchronised", .null),
+            ("config_valid", .bool(isConfigurationValid)), ("ports_free", .bool(ports.allSatisfy { $0.state != .taken })),
+            ("clock_synchronised", .null),
             ("data_dir", .string(kind(site))), ("cluster_id", .optional(directory?.clusterID?.short)),
             ("epoch", directory.map { .integer($0.epoch) } ?? .null),
             ("last_term", directory.map { .integer($0.lastTerm.rawValue) } ?? .null),
@@ -123,7 +127,9 @@ struct LocalStateReader: Sendable {
         let answers = await MemberProbe(configuration: site.configuration).ask(addresses)
         return answers.map { answer in
             .record([
-                ("name", .string(answer.name)), ("address", .string(answer.address.host)), ("reachable", .bool(answer.hello != nil)),
+                ("name", .string(answer.name)), ("address", .string(answer.address.host)),
+                // Safety: a member that listens but fails authentication is not gone.
+                ("reachable", .bool(answer.hello != nil || answer.doubt != nil)),
                 ("cluster_id", .optional(answer.hello?.clusterID?.short)),
                 ("has_leader", answer.hello == nil ? .null : .bool(answer.hasLeader)),
             ])
