@@ -13,7 +13,11 @@ VERSIONS ?= 14 15 16 17 18
 # Of `make test-slots`.
 SWITCHOVERS ?= 100
 KILLS ?= 30
-# Set SEED to run one seed of the simulator, or of `make chaos`, again.
+# Of `make test-recovery`: seeded fault sequences, labs that run at once, and a regular expression for the names of the tests.
+SEQUENCES ?= 100
+JOBS ?= $(shell echo $$((2 * $$(nproc))))
+FILTER ?=
+# Set SEED to run one seed of the simulator, of `make chaos` or of `make test-recovery` again.
 SEED ?=
 
 # The backtracer can hang on a crash and hold the pipe for minutes.
@@ -30,9 +34,9 @@ BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev 
 PACKAGES = $(BUILD_PACKAGES) postgresql postgresql-contrib pgbackrest \
 	jq curl procps iproute2 iputils-ping tcpdump util-linux openssl \
 	zsh fish groff-base prometheus chromium python3 python3-venv openssh-server openssh-client netcat-openbsd iptables \
-	lintian
+	lintian systemd-container barman barman-cli rclone age rsync shellcheck
 # What `make test-deb` needs besides: it installs packages on machines of its own.
-DEB_PACKAGES = debootstrap systemd-container buildah
+DEB_PACKAGES = debootstrap buildah
 AS_ROOT = $(shell [ "$$(id -u)" = 0 ] || echo sudo)
 INSTALL_BUILD = .build/install
 # The program that is installed, and that every test runs which runs a program.
@@ -45,7 +49,7 @@ RESULTS = .build/packages
 RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld
 
 .PHONY: help begin setup build program tests demo test lint format docs simulate fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
-	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots
+	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-recovery lab-package
 
 help:
 	@echo "make setup      install the Debian packages that are missing"
@@ -54,7 +58,7 @@ help:
 	@echo "make tests      build the tests of \`make test\`, from the same objects"
 	@echo "make test       setup, build, every test"
 	@echo "make demo       a three-node cluster on this machine, shown step by step"
-	@echo "make lint       check the format of the source; make format repairs it"
+	@echo "make lint       swift format, ruff, mypy and shellcheck on new files; make format formats Swift"
 	@echo "make docs       write the generated reference, manual pages and completions anew"
 	@echo "make simulate   whole clusters under faults: SEEDS=5000, or SEED=n for one"
 	@echo "make fuzz       damaged input, FUZZ_ROUNDS=200000 per test"
@@ -62,6 +66,7 @@ help:
 	@echo "make bench      the benchmarks; make bench-backup: backups beside the guide's script; make bench-cli: the client"
 	@echo "make guide      every bash block of the operations guide as written, on machines made of namespaces (as root)"
 	@echo "make chaos      random faults on three machines under load, each healed within a minute: MINUTES=10, SEED=n (as root)"
+	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
 	@echo "make test-upgrade-from PROGRAM=path  a cluster of an older program is upgraded node by node under load"
@@ -73,7 +78,8 @@ help:
 	@echo "make clean      remove what was built"
 
 # Idempotent, and silent when nothing is missing. Debian would create and start a cluster of its own on port 5432
-# when PostgreSQL is installed: it is told not to before that happens. Prometheus is for tests only: no service is left.
+# when PostgreSQL is installed: it is told not to before that happens. Prometheus, sshd and Barman are for tests only: no service or
+# cron job is left.
 setup:
 	@missing=""; \
 	for package in $(PACKAGES); do \
@@ -95,6 +101,7 @@ setup:
 	case "$$missing " in *" openssh-server "*) \
 		[ ! -d /run/systemd/system ] || $(AS_ROOT) systemctl disable -q --now ssh;; \
 	esac; \
+	case "$$missing " in *" barman "*) $(AS_ROOT) rm -f /etc/cron.d/barman;; esac; \
 	exit $$status
 
 build:
@@ -116,6 +123,8 @@ ROOT_TESTS = ^(VirtualIP|Guide)Tests\.
 IO_TESTS = ^(Secrecy|ProxyServer|BackupArchive|Bastion|RaftIO|HTTPAPI|Operations|PostgresControl|Guard|Telemetry)Tests\.
 # `swift test` would wait for the other one that runs.
 RUN_TESTS = $(INSTALL_BUILD)/release/pgbastionPackageTests.xctest --testing-library swift-testing
+LAB_PACKAGE = .build/lab-package
+RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) Tests/Recovery/run.py --package $(LAB_PACKAGE)/pgbastion_*.deb
 
 # Servers and clusters mostly wait. So the tests are compiled beside the groups that need the program alone, and the scenarios, a third of
 # the time, run beside everything else; what only computes gives way.
@@ -125,7 +134,9 @@ test: begin setup program
 	@Tests/beside.sh "$(MAKE) --no-print-directory test-parts" "$(MAKE) --no-print-directory test-scenarios"
 	@Tests/run.sh --end
 
-test-program:
+test-program: lab-package
+	@Tests/run.sh "lint" $(MAKE) --no-print-directory lint
+	@SWIFT="$(SWIFT)" Tests/run.sh "the lint script rejects bad files" Tests/Lint/test_lint.py
 	@Tests/run.sh "a cluster's story with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
@@ -134,6 +145,7 @@ test-program:
 	@Tests/run.sh "the Debian package: contents, dependencies, lintian" bash Tests/Packages/package.sh $(INSTALL_BUILD)
 	@Tests/run.sh "random faults on three machines, in short (as root)" \
 		$(AS_ROOT) env PATH="$$PATH" PGBASTION_BINARY="$$PGBASTION_BINARY" python3 Tests/Chaos/chaos.py --minutes 2 --seed 1
+	@Tests/run.sh "disaster recovery, in short (as root)" $(RUN_RECOVERY) --short --jobs 3
 
 test-parts:
 	@Tests/run.sh "unit, story, paper, golden, simulation, fuzz and tidy tests" \
@@ -161,6 +173,15 @@ chaos: export PGBASTION_BINARY = $(CURDIR)/$(PROGRAM)
 chaos: setup program
 	$(AS_ROOT) env PATH="$$PATH" PGBASTION_BINARY="$$PGBASTION_BINARY" \
 		python3 Tests/Chaos/chaos.py --minutes $(MINUTES) $(if $(SEED),--seed $(SEED))
+
+test-recovery: setup program
+	@$(MAKE) --no-print-directory lab-package
+	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
+
+# The package that the lab installs: fast instead of small.
+lab-package:
+	@rm -rf $(LAB_PACKAGE)
+	@LEVEL=0 packaging/deb.sh $(INSTALL_BUILD) $(PACKAGE_VERSION) $(LAB_PACKAGE) >/dev/null
 
 # A cluster of an older program, PROGRAM (may be packed with xz), becomes one of this program under load.
 test-upgrade-from: setup
@@ -191,7 +212,7 @@ demo: setup
 	$(DEMO)/debug/pgbastion sandbox demo
 
 lint:
-	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
+	SWIFT="$(SWIFT)" Tests/Lint/lint.py
 
 format:
 	$(SWIFT) format --in-place --recursive --parallel Package.swift Sources Tests
@@ -272,10 +293,10 @@ install: $(if $(BUILT),,program)
 	install -m 0644 $(PROGRAM).debug $(DESTDIR)$(PREFIX)/bin/.debug/pgbastion.debug
 	install -m 0755 $(PROGRAM) $(DESTDIR)$(PREFIX)/bin/pgbastion.new
 	mv -f $(DESTDIR)$(PREFIX)/bin/pgbastion.new $(DESTDIR)$(PREFIX)/bin/pgbastion
-	sed 's|@PREFIX@|$(PREFIX)|g' packaging/pgbastion.service.in > $(INSTALL_BUILD)/pgbastion.service
-	install -m 0644 $(INSTALL_BUILD)/pgbastion.service $(DESTDIR)$(PREFIX)/lib/systemd/system/pgbastion.service
-	sed 's|@PREFIX@|$(PREFIX)|g' packaging/pgbastion-backup.service.in > $(INSTALL_BUILD)/pgbastion-backup.service
-	install -m 0644 $(INSTALL_BUILD)/pgbastion-backup.service packaging/pgbastion-backup.timer $(DESTDIR)$(PREFIX)/lib/systemd/system/
+	for template in packaging/*.service.in; do unit=$(INSTALL_BUILD)/$$(basename $$template .in); \
+		sed 's|@PREFIX@|$(PREFIX)|g' $$template > $$unit && install -m 0644 $$unit $(DESTDIR)$(PREFIX)/lib/systemd/system/ || exit 1; \
+	done
+	install -m 0644 packaging/*.timer $(DESTDIR)$(PREFIX)/lib/systemd/system/
 	sed 's|@PREFIX@|$(PREFIX)|g' packaging/pgbastion-backup.sh.in > $(INSTALL_BUILD)/pgbastion-backup.sh
 	sed 's|@PREFIX@|$(PREFIX)|g' packaging/pgbastion-backup.cron.in > $(INSTALL_BUILD)/pgbastion-backup.cron
 	install -m 0755 $(INSTALL_BUILD)/pgbastion-backup.sh $(DESTDIR)$(PREFIX)/bin/pgbastion-backup.sh

@@ -1,0 +1,38 @@
+"""The lab itself: its closing checks notice what they are meant to notice."""
+
+from Lab import Failure, expect, short, wait
+
+
+def fails(check, message):
+    try:
+        check()
+    except Failure as failure:
+        return message in str(failure)
+    return False
+
+
+@short
+def test_closing_checks_detect_violations(lab):
+    (node,) = lab.cluster(1)
+    kept = lab.write(3)
+    snapshot = node.snapshot()
+    lost = lab.write(2)
+    lab.check()
+
+    node.revert(snapshot)
+    node.power_on()
+    expect(wait("the rows", 120, lambda: lab.rows(node)) == kept, "the machine was not reverted")
+    expect(fails(lab.check, "lacks 2 of 5"), "lost rows went unnoticed")
+    expect(fails(lambda: lab.reported_lost(lost, "all is well", "lost"), "not reported"), "a silent loss was accepted")
+    lab.ledger.acknowledged -= lost
+
+    node.run("mv /etc/pgbastion/notes.txt .")
+    expect(fails(lab.check, "is gone"), "a missing file went unnoticed")
+    node.run("mv notes.txt /etc/pgbastion/")
+
+    other = lab.machine("node2")
+    lab.configure(other)
+    other.run("systemctl start pgbastion")
+    wait("the primary of a second cluster is noticed", 120, lambda: fails(lab.check, "two writable servers: node1 and node2"))
+    other.destroy()
+    lab.watchers.pop().stop()
