@@ -14,6 +14,7 @@ if getent passwd postgres >/dev/null; then
     usermod --append --groups pgbastion postgres
     install -d -m 0750 -o postgres -g postgres /var/lib/pgbastion
     install -d -m 0750 -o root -g postgres /etc/pgbastion
+    install -d -m 0755 /etc/pgbastion/runbooks.d
 else
     echo "install: there is no user postgres; install PostgreSQL, then run make install again" >&2
 fi
