@@ -38,7 +38,8 @@ def mount_overlay(layers: list[Path], directory: Path) -> None:
     """Mounts `layers` at directory/tree; what is written there goes to directory/changes."""
     for part in ("changes", "work", "tree"):
         (directory / part).mkdir(exist_ok=True)
-    options = f"lowerdir={':'.join(map(str, layers))},upperdir={directory}/changes,workdir={directory}/work,redirect_dir=on"
+    # Without xino a directory changes its inode number, which pgbastion takes for a replaced data directory.
+    options = f"lowerdir={':'.join(map(str, layers))},upperdir={directory}/changes,workdir={directory}/work,redirect_dir=on,xino=on"
     run("mount", "-t", "overlay", "-o", options, "overlay", directory / "tree")
 
 

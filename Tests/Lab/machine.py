@@ -160,7 +160,8 @@ class Machine:
         expect(volume in ("state", "data"), f"cannot wipe the volume {volume}")
         self.power_off()
         self.lab.log(f"{self.name}: {volume} wiped")
-        self._delete_contents(volume)
+        run("find", self._location(volume), "-mindepth", "1", "-delete")
+        self._forget_operator_files(volume)
 
     def snapshot(self, volume: str = "machine") -> Snapshot:
         """A crash-consistent copy of `machine`, `state` or `data`. A running machine is suspended meanwhile."""
@@ -171,13 +172,13 @@ class Machine:
         return Snapshot(volume, copy, {path: text for path, text in self.operator_files.items() if path.startswith(VOLUMES[volume])})
 
     def revert(self, snapshot: Snapshot) -> None:
-        """Powers off and replaces the volume with its snapshot."""
+        """Powers off and puts the volume back in place. As with a block device, files keep their inodes, unless it was wiped meanwhile."""
         self.power_off()
         self.lab.log(f"{self.name}: {snapshot.volume} reverted")
         if snapshot.volume == "machine":
             run("umount", "--lazy", self.tree)
-        self._delete_contents(snapshot.volume)
-        run("cp", "--archive", "--no-target-directory", snapshot.directory, self._location(snapshot.volume))
+        run("rsync", "-aX", "--delete", "--inplace", "--modify-window=-1", f"{snapshot.directory}/", self._location(snapshot.volume))
+        self._forget_operator_files(snapshot.volume)
         self.operator_files |= snapshot.operator_files
         if snapshot.volume == "machine":
             mount_overlay(self.lab.image, self.disk)
@@ -185,8 +186,7 @@ class Machine:
     def _location(self, volume: str) -> Path:
         return self.disk / "changes" if volume == "machine" else self.path(VOLUMES[volume])
 
-    def _delete_contents(self, volume: str) -> None:
-        run("find", self._location(volume), "-mindepth", "1", "-delete")
+    def _forget_operator_files(self, volume: str) -> None:
         self.operator_files = {path: text for path, text in self.operator_files.items() if not path.startswith(VOLUMES[volume])}
 
     @contextmanager
