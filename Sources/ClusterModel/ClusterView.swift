@@ -59,6 +59,8 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var standby: StandbyView?
     /// Planned changes, oldest first; nil also from a member of an older release.
     package var plans: [PlannedChange]?
+    /// What only an operator can repair; nil if there is nothing.
+    package var hints: [RecoveryHint]?
 
     package init(node: NodeName, clusterName: String, version: String) {
         self.node = node

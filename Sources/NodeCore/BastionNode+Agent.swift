@@ -62,8 +62,9 @@ extension BastionNode {
         case .adopt(let role): if mayRepeat(step) { effects.append(.adopt(role)) }
         case .order(let order): if mayRepeat(step) { effects.append(.orderGuard(order)) }
         case .persistPledge(let ballot): effects.append(.persistPledge(ballot))
-        case .answerPledge(let pledge):
+        case .answerPledge(var pledge):
             guard mayRepeat(step) else { return }
+            pledge.knownPositions = progressRecorder.progress.sortedPositions
             if raft.role == .leader {
                 receive(.node(.pledge(pledge)), from: identity.memberID)
             } else if let leader = raft.leader {

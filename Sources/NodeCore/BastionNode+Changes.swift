@@ -8,10 +8,12 @@ extension BastionNode {
         if let refusal = standbyRefusal { return refuse(id, refusal) }
         guard let primary = state.primary else { return firstFailover(to, id, m) }
         guard isGranted(reviewFailover(to, primary, loss, m), id) else { return }
-        if let waiting = state.operation, isWaitingForProof(waiting) {
+        cancelWaitingFailover(because: "replaced by an order of \(m.actor)", actor: m.actor, trace: m.requestID)
+        if loss == .max, let node = to.flatMap({ state.nodes[$0] }), let dataID = unverifiedData(of: node, primary) {
             propose(
-                .cancelOperation(id: waiting.id, phase: waiting.phase, message: "replaced by an order of \(m.actor)"), rules: ["D40"],
-                actor: m.actor, trace: m.requestID)
+                .setStanding(
+                    node: node.name, memberID: node.memberID, from: node.standing, to: .ready, dataID: dataID,
+                    reason: "its data was accepted by \(m.actor)"), rules: ["SE5"], actor: m.actor, trace: m.requestID)
         }
         var record = OperationRecord(
             id: "op-\(raft.lastIndex.next)", kind: .failover, phase: .pledge, from: primary.node, to: to,
@@ -23,12 +25,26 @@ extension BastionNode {
         if raft.lastIndex > raft.appliedIndex { policyIndex = raft.lastIndex }
     }
 
+    mutating func cancelWaitingFailover(because message: String, actor: String, trace: RequestID) {
+        guard let waiting = state.operation, isWaitingForProof(waiting) else { return }
+        propose(.cancelOperation(id: waiting.id, phase: waiting.phase, message: message), rules: ["D40"], actor: actor, trace: trace)
+    }
+
+    /// Data of this cluster on a node that was added again or restored. It becomes ready by streaming from a primary; when there is
+    /// none, only an operator can accept it.
+    private func unverifiedData(of node: NodeRecord, _ primary: PrimaryRecord) -> DataID? {
+        guard !answers(primary), let report = fresh(node.name), report.position != nil, let facts = report.facts,
+            facts.systemIdentifier == state.systemIdentifier
+        else { return nil }
+        return node.standing == .joining || (node.standing == .ready && node.dataID != facts.dataID) ? facts.dataID : nil
+    }
+
     private func reviewFailover(_ to: NodeName?, _ primary: PrimaryRecord, _ loss: UInt64?, _ m: RequestMetadata) -> ChangeReview {
         var review = ChangeReview(m)
         review.ask("no_operation_in_progress", mayStartOperation(.failover) ? nil : operationInProgress)
         let target = to ?? likelySuccessor(primary)
         if let to {
-            let objection = objection(to: to, primary)
+            let objection = objection(to: to, primary, acceptsUnverifiedData: loss == .max)
             review.ask(["node.is_replica", "node.healthy"], objection)
             review.ask("loss_within_limit", objection == nil ? lossObjection(to, primary, allowed: loss) : nil)
         } else {
@@ -71,17 +87,17 @@ extension BastionNode {
     }
 
     /// Its server runs as the primary now.
-    private func answers(_ primary: PrimaryRecord) -> Bool {
+    func answers(_ primary: PrimaryRecord) -> Bool {
         primary.phase == .serving && fresh(primary.node)?.facts?.server?.isInRecovery == false
     }
 
     /// An automatic failover that has appointed nobody yet: a person who knows more may take its place.
-    private func isWaitingForProof(_ operation: OperationRecord) -> Bool {
+    func isWaitingForProof(_ operation: OperationRecord) -> Bool {
         operation.kind == .failover && operation.isAutomatic && operation.phase == .pledge
     }
 
     /// Why `node` cannot be the target; nil when nothing is known against it.
-    func objection(to node: NodeName, _ primary: PrimaryRecord) -> BastionError? {
+    func objection(to node: NodeName, _ primary: PrimaryRecord, acceptsUnverifiedData: Bool = false) -> BastionError? {
         guard let record = state.nodes[node] else { return notFound(node) }
         guard record.kind == .data, node != primary.node || primary.phase == .ended else {
             return .refusal("node.is_replica", "node \"\(node)\" is not a replica", nil)
@@ -90,7 +106,7 @@ extension BastionNode {
             return .refusal(
                 "node.healthy", "node \"\(node)\" is tagged nofailover", "allow it with `pgbastion node tag \(node) nofailover=false`")
         }
-        guard record.standing == .ready, !record.drained else {
+        guard record.standing == .ready || (acceptsUnverifiedData && unverifiedData(of: record, primary) != nil), !record.drained else {
             return .refusal(
                 "node.healthy", "node \"\(node)\" is not a candidate (\(record.standing.rawValue))", "see `pgbastion status`")
         }

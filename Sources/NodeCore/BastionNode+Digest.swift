@@ -105,7 +105,7 @@ extension BastionNode {
         let members = membership.members.compactMap { server -> ArchivedSnapshot.Member? in
             guard let node = state.node(MemberID(rawValue: server.rawValue)) else { return nil }
             return ArchivedSnapshot.Member(
-                name: node.name, address: address(node.host, node.raftPort),
+                name: node.name, address: PeerEndpoint(node).address,
                 suffrage: membership.voters.contains(server) ? .voter : .learner)
         }
         effects.append(

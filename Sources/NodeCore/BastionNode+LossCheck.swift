@@ -37,7 +37,8 @@ extension BastionNode {
     private func lossRefusal(_ node: NodeName, _ loss: UInt64?, _ facts: String) -> BastionError {
         let bound = loss.map { "up to \($0) bytes of acknowledged WAL could be lost" } ?? "it is not known how much could be lost"
         let others = state.dataNodes.map(\.name).filter { $0 != node && $0 != state.primary?.node }
-        let allowance = loss.map { ", or accept the loss with `pgbastion failover --to \(node) --allow-data-loss \($0)`" } ?? ""
+        let option = loss.map { "--allow-data-loss \($0)" } ?? "--allow-unknown-loss"
+        let allowance = ", or accept the loss with `pgbastion failover --to \(node) \(option)`"
         var error = BastionError.refusal(
             "loss_within_limit", bound,
             others.isEmpty

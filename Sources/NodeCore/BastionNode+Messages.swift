@@ -45,8 +45,9 @@ extension BastionNode {
         case .pledgeRequest(let term, let ballot):
             guard term == raft.term.rawValue, from.rawValue == raft.leader?.rawValue else { return }
             agent.received(pledgeRequest: ballot)
-        case .pledge(let pledge):
+        case .pledge(var pledge):
             guard isReadyLeader, state.nodes[pledge.node]?.memberID == pledge.memberID else { return }
+            pledge.knownPositions = (pledge.knownPositions ?? []) + progressRecorder.progress.sortedPositions
             policy.receive(pledge, now: now)
         case .report(let report): received(report, from: from)
         case .clusterReport(let report): received(report, from: from)
@@ -139,6 +140,14 @@ extension BastionNode {
         broadcast()
     }
 
+    /// ST12, SE12.
+    mutating func recordProgress() {
+        guard progressRecorder.isDue(at: now), let latest = raft.role == .leader ? ownReport : freshLeaderReport else { return }
+        let hasAdvanced = progressRecorder.record(
+            leaderReport: latest, commitIndex: raft.commitIndex.rawValue, removed: state.tombstones, now: now)
+        if hasAdvanced { effects.append(.persistProgress(progressRecorder.progress)) }
+    }
+
     private mutating func reportWitness() {
         guard state.cluster != nil else { return }
         var own = NodeReport(node: identity.name, memberID: identity.memberID, version: identity.version)
@@ -166,6 +175,10 @@ extension BastionNode {
         broadcastAt = now
         broadcastDue = false
         reportSequence += 1
+        tellEverybody(ownReport)
+    }
+
+    private var ownReport: ClusterReport {
         let items = reports.values.sorted { $0.report.node < $1.report.node }
             .filter { state.nodes[$0.report.node] != nil && now.since($0.at) < .seconds(600) }
             .map { timed in
@@ -173,10 +186,9 @@ extension BastionNode {
                 report.heard = nil
                 return ClusterReport.Item(report: report, ageMilliseconds: now.since(timed.at).inMilliseconds)
             }
-        let report = ClusterReport(
+        return ClusterReport(
             term: raft.term.rawValue, sequence: reportSequence, items: items, orders: ordersInForce, peers: peerViews,
             votersReachable: raft.votersInContact, splitBrain: decision.splitBrain)
-        tellEverybody(report)
     }
 }
 

@@ -29,10 +29,16 @@ extension BastionNode {
             splitBrain: isSplitBrain, settings: policy.settings, now: now)
     }
 
+    /// RA24: also before the stored log is applied again.
+    var knownMembers: [NodeRecord] {
+        raft.appliedIndex < min(replayTarget, raft.lastIndex) ? loggedMembers.nodes(of: raft.membership, state: state) : state.memberNodes
+    }
+
     private mutating func publishPeers() {
-        let peers = state.memberNodes.filter { $0.memberID != identity.memberID }
-            .map { PeerEndpoint(memberID: $0.memberID, name: $0.name, host: $0.host, port: $0.raftPort) }
-        guard peers != publishedPeers else { return }
+        let members = knownMembers
+        let peers = members.filter { $0.memberID != identity.memberID }.map(PeerEndpoint.init)
+        // A node without a cluster knows nothing, which must not replace what its machine remembers.
+        guard peers != publishedPeers, !members.isEmpty else { return }
         // D68: access rules of a server that was only just restored follow the membership when there is somebody to let in.
         if peers.isEmpty, state.barrier != nil, publishedPeers == nil { return }
         publishedPeers = peers

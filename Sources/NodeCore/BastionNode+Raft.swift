@@ -117,6 +117,8 @@ extension BastionNode {
         }
         if let policyIndex, entry.index >= policyIndex { self.policyIndex = nil }
         markState(at: entry.index)
+        // The shell reads whom to let in when it is told the members, and the state was an old one until now.
+        if entry.index == replayTarget { publishedPeers = nil }
         if appliedSinceSnapshot >= 4096 || bytesSinceSnapshot >= 8 << 20 { prepareSnapshot(at: entry.index) }
     }
 

@@ -134,7 +134,8 @@ extension BastionNode {
                 return refuse(
                     id, .refusal("node.unused", "a node \"\(name)\" is a member and answers", "choose another name, or stop it first"))
             }
-            if let objection = removalObjection(known) { return refuse(id, objection) }
+            // A failover that waits may need this node's data.
+            if state.operation.map(isWaitingForProof) != true, let objection = removalObjection(known) { return refuse(id, objection) }
         } else if state.nodes.count >= ClusterState.Caps.nodes {
             return refuse(id, .refusal("node.unused", "the cluster has \(ClusterState.Caps.nodes) nodes already", nil))
         }
@@ -185,6 +186,9 @@ extension BastionNode {
             _ = raft.changeMembership(.remove(server))
         } else if state.nodes[old.name]?.memberID == old.memberID {
             guard add.proposed.map({ $0 <= raft.appliedIndex }) ?? true else { return }
+            if state.operation?.from == old.name {
+                cancelWaitingFailover(because: "restarted because \(old.name) rejoins", actor: add.actor, trace: add.trace)
+            }
             add.proposed = propose(.removeNode(name: old.name, memberID: old.memberID), rules: ["RA10"], actor: add.actor, trace: add.trace)
         } else {
             add.replaces = nil

@@ -28,6 +28,8 @@ package struct BastionNode: Sendable {
     var leaderReport: ClusterReport?
     var leaderReportAt: ClockStamp?
     var lastLeaderContact: ClockStamp?
+    var progressRecorder: ProgressRecorder
+    let loggedMembers: LoggedMembers
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
@@ -133,8 +135,10 @@ package struct BastionNode: Sendable {
 
     package init(
         identity: NodeIdentity, durable: DurableState, settings: NodeSettings, pledgedBallot: FencingToken, seed: UInt64,
-        now: ClockStamp
+        now: ClockStamp, progress: MemberProgress = MemberProgress()
     ) throws {
+        progressRecorder = ProgressRecorder(stored: progress)
+        loggedMembers = LoggedMembers(entries: durable.entries)
         self.identity = identity
         self.pledgedBallot = pledgedBallot
         self.now = now
@@ -209,6 +213,7 @@ package struct BastionNode: Sendable {
             lead()
             drainRaft()
             report()
+            recordProgress()
             route()
             callHooks()
             remember()
@@ -296,43 +301,6 @@ package struct BastionNode: Sendable {
         _ level: NodeEvent.Level = .info, _ name: String, _ message: String, _ fields: [String: String] = [:]
     ) {
         effects.append(.log(NodeEvent(level, name, message, fields)))
-    }
-}
-
-/// Who a node is; fixed for the life of its daemon.
-package struct NodeIdentity: Sendable, Hashable {
-    package var name: NodeName
-    package var memberID: MemberID
-    package var daemon: DaemonIncarnation
-    package var host: String
-    package var raftPort: Int
-    package var postgresPort: Int
-    package var kind: NodeKind
-    package var tags: NodeTags
-    package var clusterName: String
-    package var clusterID: ClusterID?
-    /// `raft.bootstrap`: it may initialise the data of a cluster that has none.
-    package var mayInitialise: Bool
-    package var version: String
-    /// `http://HOST:PORT` of this node's API.
-    package var apiURL: String?
-    package init(
-        name: NodeName, memberID: MemberID, daemon: DaemonIncarnation, host: String, raftPort: Int, postgresPort: Int,
-        kind: NodeKind, tags: NodeTags = NodeTags(), clusterName: String, clusterID: ClusterID?, mayInitialise: Bool,
-        version: String
-    ) {
-        self.name = name
-        self.memberID = memberID
-        self.daemon = daemon
-        self.host = host
-        self.raftPort = raftPort
-        self.postgresPort = postgresPort
-        self.kind = kind
-        self.tags = tags
-        self.clusterName = clusterName
-        self.clusterID = clusterID
-        self.mayInitialise = mayInitialise
-        self.version = version
     }
 }
 

@@ -58,6 +58,11 @@ extension BastionNode {
         v.decisions = state.decisions
         v.postgresParameters = state.postgresParameters.map(PostgresParametersView.init)
         v.health = health(v)
+        if raft.leader != nil {
+            let current = reports.filter { now.since($1.at) <= .seconds(3) && state.nodes[$0]?.memberID == $1.report.memberID }
+            let hints = PrimaryAdvisor(state: state, reports: current.mapValues(\.report), node: identity.name, wallTime: wallTime).hints
+            v.hints = hints.isEmpty ? nil : hints
+        }
         return v
     }
 
@@ -72,7 +77,7 @@ extension BastionNode {
         }
         let leader = raft.leader.flatMap { state.node(MemberID(rawValue: $0.rawValue)) }
         r.leader = leader?.name
-        r.leaderAddress = leader.map { address($0.host, $0.raftPort) }
+        r.leaderAddress = leader.map { PeerEndpoint($0).address }
         r.term = raft.term.rawValue
         r.commitIndex = raft.commitIndex.rawValue
         r.appliedIndex = raft.appliedIndex.rawValue
@@ -86,8 +91,6 @@ extension BastionNode {
         return r
     }
 
-    func address(_ host: String, _ port: Int) -> String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
-
     /// The members as the leader sees them.
     var peerViews: [PeerView] {
         let progress = raft.progress
@@ -97,20 +100,20 @@ extension BastionNode {
             let mine = server == raft.id
             let contact = progress[server].map { Int64($0.ticksSinceContact) * 10 }
             var peer = PeerView(
-                name: node.name, address: address(node.host, node.raftPort), suffrage: isVoter ? .voter : .learner,
+                name: node.name, address: PeerEndpoint(node).address, suffrage: isVoter ? .voter : .learner,
                 isLeader: mine, reachable: mine || (contact ?? .max) < 1000)
             peer.lastContactMilliseconds = mine ? 0 : contact
-            peer.matchIndex = mine ? raft.lastIndex.rawValue : progress[server]?.matchIndex.rawValue
+            peer.matchIndex = mine ? raft.durableIndex.rawValue : progress[server]?.matchIndex.rawValue
             peer.version = reports[node.name]?.report.version
             return peer
         }.sorted { $0.name < $1.name }
     }
 
     private var peersWithoutLeader: [PeerView] {
-        state.memberNodes.map { node in
+        knownMembers.map { node in
             let server = ServerID(rawValue: node.memberID.rawValue)
             return PeerView(
-                name: node.name, address: address(node.host, node.raftPort),
+                name: node.name, address: PeerEndpoint(node).address,
                 suffrage: raft.membership.voters.contains(server) ? .voter : .learner, isLeader: false,
                 reachable: node.memberID == identity.memberID)
         }

@@ -14,6 +14,8 @@ package enum NodeEffect: Sendable {
     case adopt(AdoptionRequest.Role)
     case orderGuard(GuardOrder)
     case persistPledge(FencingToken)
+    /// ST12, SE12: store this, and hand it to the next `BastionNode` of this cluster. Nothing waits for the write.
+    case persistProgress(MemberProgress)
     /// Read facts at this interval from now on.
     case observeEvery(Duration)
     /// Who is to be dialled, without this node.
@@ -46,7 +48,7 @@ package enum NodeEffect: Sendable {
     package enum Lane: Sendable, Hashable { case urgent, bulk, report }
 }
 
-package struct PeerEndpoint: Sendable, Hashable {
+package struct PeerEndpoint: Sendable, Codable, Hashable {
     package var memberID: MemberID
     package var name: NodeName
     package var host: String
@@ -57,6 +59,10 @@ package struct PeerEndpoint: Sendable, Hashable {
         self.host = host
         self.port = port
     }
+
+    init(_ record: NodeRecord) { self.init(memberID: record.memberID, name: record.name, host: record.host, port: record.raftPort) }
+
+    package var address: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }
 
 /// A fact for the log, returned by the core and written by the shell.

@@ -11,10 +11,14 @@ package struct DaemonGateway: ClusterGateway {
     let health: HealthHistory
     let me: NodeName
     let desk: NodeDesk
+    let memberWatch: MemberWatch
 
     package func view() async -> ClusterView {
         var view = await driver.view()
         view.healthChecks = health.entries
+        // Membership comes first: no primary should be chosen for a cluster that this node has to leave.
+        let hints = await memberWatch.hints()
+        if !hints.isEmpty { view.hints = hints }
         return view
     }
 
@@ -115,6 +119,7 @@ package struct DaemonGateway: ClusterGateway {
     /// On this node, as leader; a node to be added is probed first (E03).
     func local(_ request: ClusterRequest, _ metadata: RequestMetadata) async throws(BastionError) -> ClusterReply {
         var peer: PeerIdentity?
+        if case .acceptPrimary(_, let dead) = request { try await memberWatch.requireParentStopped(assumingDead: dead) }
         if case .addPeer(let name, let host, let port, _) = request {
             // A repeated request may name the leader itself, and nobody proves a secret to itself.
             if let own = await identity(at: host, port) { peer = own } else { peer = try await probe(name, host, port) }

@@ -12,7 +12,7 @@ package final class PostgresLink: Sendable {
     private let onCheck: @Sendable (HealthCheck) -> Void
     private let onRewind: @Sendable (RewindReport) -> Void
     /// Gets the generated passwords from another member, for a node that joins.
-    private let fetchSecrets: @Sendable () async -> PostgresSecrets?
+    private let fetchSecrets: @Sendable (_ fromPrimaryOnly: Bool) async -> PostgresSecrets?
     private let state = Mutex(Polling())
     private let wakeup = Wakeup()
 
@@ -21,6 +21,8 @@ package final class PostgresLink: Sendable {
         var healthInterval = Duration.seconds(1)
         /// The members' addresses could not be put in force.
         var hasMembersToAdmit = false
+        /// The passwords were fetched since this daemon started.
+        var hasCurrentSecrets = false
     }
 
     /// One look at the server, for metrics and the health history.
@@ -39,7 +41,7 @@ package final class PostgresLink: Sendable {
         server: PostgresServer, submit: @escaping @Sendable (NodeInput) -> Void,
         onCheck: @escaping @Sendable (HealthCheck) -> Void,
         onRewind: @escaping @Sendable (RewindReport) -> Void = { _ in },
-        fetchSecrets: @escaping @Sendable () async -> PostgresSecrets?
+        fetchSecrets: @escaping @Sendable (_ fromPrimaryOnly: Bool) async -> PostgresSecrets?
     ) {
         self.server = server
         self.submit = submit
@@ -123,10 +125,15 @@ package final class PostgresLink: Sendable {
         }
     }
 
+    /// Stored passwords may be those of a cluster that was replaced, so they are compared with the primary's once.
     private func adoptSecrets() async {
         do throws(BastionError) {
-            guard try await server.secrets() == nil, let secrets = await fetchSecrets() else { return }
-            try await server.adopt(secrets: secrets)
+            let stored = try await server.secrets()
+            guard stored == nil || !state.withLock({ $0.hasCurrentSecrets }), let secrets = await fetchSecrets(stored != nil) else {
+                return
+            }
+            if secrets != stored { try await server.adopt(secrets: secrets) }
+            state.withLock { $0.hasCurrentSecrets = true }
         } catch {
             // The action itself will fail and say so.
             return
@@ -150,7 +157,8 @@ extension PostgresAction {
     /// Replication or rewind connections are made with passwords that another member generated.
     var needsSecrets: Bool {
         switch self {
-        case .clone, .rewind: true
+        // A primary that lost its state directory keeps the passwords that its replicas have.
+        case .clone, .rewind, .ensureRoles: true
         case .prepareStandby(let settings), .applySettings(let settings): settings.upstream != nil
         default: false
         }

@@ -50,6 +50,7 @@ package struct ConfigurationInit: Sendable {
                 hint: "replace it with --force")
         }
         try write(text, configuration, given, keepingOld: exists ? old : nil)
+        if bootstraps, input.out == nil { try MembershipFiles(configuration: configuration).allowFirstBootstrap(configurationPath: file) }
         let next = (isNew && given == nil ? copying(token) : []) + next(configuration, token)
         let lines = ["wrote \(file)"] + (token.map { ["the token is in \($0)"] } ?? []) + next.map { "next: \($0)" }
         return OperationResult(

@@ -46,31 +46,14 @@ package enum DaemonEntry {
         try DirectorySwap.refuseUnfinished(configuration.raft.dataDirectory)
         try ProxyPortCheck(configuration: configuration).check()
         let site = RecoverySite(configuration: configuration, configurationPath: path)
-        let copy = try await OldCopy(site: site, log: { logs.write($0, $1, $2) }).resolve()
-        var rejoin: JoinRequest?
-        if case .rejoins(let members)? = copy { rejoin = JoinRequest(configuration, backTo: members) }
-        // A node that rejoins founds nothing.
-        let mayBootstrap = rejoin == nil ? try await mayBootstrap(configuration, logs) : false
-        let daemon = try Daemon(
-            configuration: configuration, path: path, program: ownProgram(), mayBootstrap: mayBootstrap, logs: logs)
-        return try await daemon.run(asking: rejoin)
-    }
-
-    private static func mayBootstrap(_ configuration: NodeConfiguration, _ logs: LogControl) async throws(BastionError) -> Bool {
-        guard configuration.raft.bootstrap else { return false }
-        let kept = [".", "lost+found"]  // Directories kept inside of a mount point, and what a file system makes.
-        guard TextFiles.entries(configuration.raft.dataDirectory).allSatisfy({ name in kept.contains { name.hasPrefix($0) } }) else {
-            logs.write(.info, "raft.bootstrap has no effect: there is Raft state already", ["event": "raft.bootstrap_ignored"])
-            return true  // A directory without a cluster founds one; with state nothing happens.
+        let signals = DaemonSignals()
+        // ST12: a daemon that learns that it was reverted starts over, as a new member.
+        while true {
+            let start = try await NodeStart(site: site, logs: logs)
+            let daemon = try Daemon(
+                configuration: configuration, path: path, program: ownProgram(), start: start, signals: signals, logs: logs)
+            if let status = try await daemon.run() { return status }
         }
-        guard let (address, hello) = try await BootstrapCheck(configuration: configuration).runningCluster() else {
-            try await FoundingCheck.requireSupported(configuration)
-            return true
-        }
-        logs.write(
-            .warn, "no second cluster is founded: \(hello.nodeName) at \(address) answers for cluster \(hello.clusterID?.short ?? "")",
-            ["event": "raft.bootstrap_refused", "hint": "add this node with `pgbastion peer add`"])
-        return false
     }
 
     /// This binary; a replaced file is still reached through the running process.

@@ -2,35 +2,58 @@ import ClusterModel
 import ConfigFiles
 import FoundationEssentials
 import RaftIO
+import Synchronization
 
 /// K06, GD9: a node with an empty Raft directory founds no second cluster while a known member answers for one.
 struct BootstrapCheck {
     let configuration: NodeConfiguration
 
-    /// The member that answered for a cluster; nil when none did.
-    func runningCluster() async throws(BastionError) -> (address: String, hello: PeerHello)? {
-        let known =
-            configuration.cluster.peers.map { (host: $0.host.text, port: $0.port.number) }
-            + RememberedMembers(configuration).load().map { (host: $0.host, port: $0.port) }
-        guard !known.isEmpty else { return nil }
-        let transport = try makeTransport()
-        var found: (address: String, hello: PeerHello)?
-        for (host, port) in known where (host, port) != (configuration.node.address.text, configuration.raft.bindPort.number) {
-            do throws(BastionError) {
-                let hello = try await transport.probe(host: host, port: port, timeout: .seconds(2))
-                guard hello.clusterID != nil else { continue }
-                found = ("\(host):\(port)", hello)
-                break
-            } catch {
-                // A member of another cluster answers with a refusal: it is running, and so is its cluster. One that has another
-                // secret may be a member of this one.
-                guard error.code == .foreignState || error.code == .forbidden else { continue }
-                await transport.stop()
-                throw error
+    struct RunningMember: Sendable {
+        var description: String
+        /// It connected to this node's address, so its cluster has a member here.
+        var expectsThisNode = false
+    }
+
+    /// Probes `addresses`, and listens meanwhile: members keep dialling a node that has forgotten them. nil if no member is running.
+    ///
+    /// - Parameter ignoresStrangers: Daemons that fail authentication do not count.
+    func runningMember(at addresses: [MemberProbe.Address], ignoresStrangers: Bool) async throws(BastionError) -> RunningMember? {
+        let found = Mutex<RunningMember?>(nil)
+        let arrived = Wakeup()
+        let listening = TransportHandlers(
+            hello: handlers.hello,
+            admit: { hello, purpose in
+                if let cluster = hello.clusterID, purpose == .urgent {
+                    let text = "\(hello.nodeName) expects a member of cluster \(cluster.short) at this address"
+                    found.withLock { $0 = RunningMember(description: text, expectsThisNode: true) }
+                    arrived.raise()
+                }
+                return .reject(code: .unavailable, message: "the daemon is starting")
+            }, onMessage: { _, _ in }, onRequest: { _, _ in [] },
+            onEvent: { event in
+                guard !ignoresStrangers, case .refused(let from, let error) = event, error.code == .forbidden else { return }
+                found.withLock { $0 = $0 ?? RunningMember(description: "a daemon with another secret connected from \(from)") }
+            })
+        let settings = configuration.transportSettings
+        let listener = PeerTransport(settings: settings, handlers: listening)
+        try listener.start()
+        async let probed = MemberProbe(configuration: configuration, limit: .seconds(2)).greet(addresses)
+        // The longest gap between two dials: the backoff, and on a network also the retransmission of a lost SYN.
+        let margin: Duration = ListenHosts.isLoopback(configuration.node.address.text) ? .milliseconds(300) : .milliseconds(1300)
+        await arrived.wait(atMost: settings.dialBackoff.upperBound + margin)
+        let answers = await probed
+        await listener.stop()
+        if let member = found.withLock({ $0 }) { return member }
+        for answer in answers {
+            let place = answer.address.description
+            if let cluster = answer.hello?.clusterID {
+                return RunningMember(description: "\(answer.name) at \(place) answers for cluster \(cluster.short)")
+            }
+            if answer.hasOtherSecret, !ignoresStrangers {
+                return RunningMember(description: "a daemon with another secret runs at \(place)")
             }
         }
-        await transport.stop()
-        return found
+        return nil
     }
 
     /// Who answers there, also to a stranger; this node has no cluster yet.
@@ -72,9 +95,6 @@ struct BootstrapCheck {
 }
 
 /// The addresses of the other members, kept outside the Raft directory, so that they outlive a wipe of it.
-///
-/// A restarted node has applied nothing until a leader confirms its log (RA14), so it knows its members' addresses only from
-/// here: without them nodes that all restart at once could never elect a leader.
 struct RememberedMembers: Sendable {
     private let path: String
 

@@ -18,15 +18,16 @@ import VirtualIP
 extension Daemon {
     /// Runs until a signal or a fatal error.
     ///
-    /// - Parameter back: Set for an empty node that asks to be taken back (ST11).
-    /// - Returns: The exit status of the process.
-    package func run(asking back: JoinRequest? = nil) async throws(BastionError) -> Int32 {
+    /// - Returns: The exit status of the process; nil if the Raft directory turned out to be an older copy (ST12).
+    func run() async throws(BastionError) -> Int32? {
         signals.listen()
         let renewals = certificates.changed
         try transport.start()
         try await proxy.start()
         address?.start()
         driver.start()
+        let watching = Task { await memberWatch.run() }
+        defer { watching.cancel() }
         let watchdog = SystemdWatchdog(
             environment: ProcessInfo.processInfo.environment, silence: { [driver] in .milliseconds(driver.millisecondsSinceStep) })
         defer { watchdog?.stop() }
@@ -46,16 +47,16 @@ extension Daemon {
         }
         effects.log(
             NodeEvent(.info, "daemon.started", "pgbastion \(BuildInformation.version) runs", ["node": configuration.node.name.rawValue]))
-        let joins = configuration.raft.join && store.identity.clusterID == nil
+        let joins = start.joins && !start.rejoins
         let ready = Task { await self.announceReady(joins: joins) }
-        let join = back ?? (joins ? JoinRequest(configuration) : nil)
+        let join = start.joins ? JoinRequest(configuration, rejoins: start.rejoins, watch: memberWatch) : nil
         let joining = Task { () -> Void in await join?.run(self.transport, self.driver, self.effects) }
         let outcome = await signals.wait { self.reload() }
         ready.cancel()
         joining.cancel()
         keeping.cancel()
         for task in certifying { task.cancel() }
-        return await finish(outcome, observing, serving)
+        return try await finish(outcome, observing, serving)
     }
 
     /// P01: ready when this node knows a leader, or waits to be added; after 30 s in any case, so that `start` returns.
@@ -121,16 +122,27 @@ extension Daemon {
     }
 
     /// PR6: a stop asks the core first, which takes a restart hold or hands leadership over; at most 7 s.
-    private func finish(_ outcome: DaemonSignals.Outcome, _ observing: Task<Void, Never>, _ serving: Task<BastionError?, Never>) async
-        -> Int32
+    private func finish(_ outcome: DaemonSignals.Outcome, _ observing: Task<Void, Never>, _ serving: Task<BastionError?, Never>)
+        async
+        throws(BastionError) -> Int32?
     {
-        _ = pgb_notify("STOPPING=1")
+        if case .reverted = outcome {} else { _ = pgb_notify("STOPPING=1") }
         switch outcome {
+        case .reverted(let reason):
+            effects.log(NodeEvent(.error, "raft.reverted", "this node was reverted to an older snapshot: \(reason)", ["rule": "ST12"]))
+            await shutDown(observing, serving)
+            try GenerationFile(path: configuration.node.generationFile).noteReverted(store.identity)
+            return nil
         case .fatal(let error):
             effects.log(NodeEvent(.error, "daemon.fatal", error.message, ["detail": error.detail ?? ""]))
             await shutDown(observing, serving)
             return error.code.exitStatus
-        case .stop: return await stop(.stop, observing, serving)
+        case .stop:
+            let status = await stop(.stop, observing, serving)
+            do throws(BastionError) { try MembershipFiles(configuration: configuration).save(action: .stopped) } catch {
+                effects.log(NodeEvent(.warning, "membership.not_saved", error.message, ["detail": error.detail ?? ""]))
+            }
+            return status
         case .machineStops: return await stop(.machineStops, atMost: .seconds(60), observing, serving)
         case .restart(let milliseconds): return await stop(.restart(holdMilliseconds: milliseconds), observing, serving)
         }

@@ -40,19 +40,21 @@ package final class Daemon: Sendable {
     let effects: EffectRouter
     let certificates: NodeCertificates
     let hooks: HookDesk
-    let signals = DaemonSignals()
+    let start: NodeStart
+    let memberWatch: MemberWatch
+    let signals: DaemonSignals
 
     /// Opens everything and starts nothing.
     ///
-    /// - Parameters:
-    ///   - program: This binary's path; the guard is started from it.
-    ///   - mayBootstrap: No known member answers for a running cluster (K06).
-    package init(
-        configuration: NodeConfiguration, path: String, program: String, mayBootstrap: Bool, logs: LogControl
+    /// - Parameter program: This binary's path; the guard is started from it.
+    init(
+        configuration: NodeConfiguration, path: String, program: String, start: NodeStart, signals: DaemonSignals, logs: LogControl
     ) throws(BastionError) {
         self.configuration = configuration
         configurationPath = path
         self.logs = logs
+        self.start = start
+        self.signals = signals
         logger = logs.logger("pgbastion")
         metrics = NodeMetrics(cluster: configuration.cluster.name, certificates: configuration.certificateFiles)
         live = LiveSettings(configuration)
@@ -63,23 +65,29 @@ package final class Daemon: Sendable {
         store = try RaftLogStore.open(
             directory: configuration.raft.dataDirectory, snapshotRetain: configuration.raft.snapshotRetain)
         try GenerationFile(path: configuration.node.generationFile).check(store)
-        if mayBootstrap { try Daemon.bootstrapIfAsked(store, configuration) }
+        if start.bootstraps { try Daemon.bootstrap(store) }
+        let files = MembershipFiles(configuration: configuration)
+        try files.clearAction()
         let identity = store.identity
         let pledges = PledgeFile(stateDirectory: configuration.node.stateDirectory)
         let daemon = DaemonIncarnation(rawValue: .random(in: 1 ... .max))
+        let effects = EffectRouter(logs: logs, metrics: metrics, pledges: pledges, cluster: identity.clusterID)
+        self.effects = effects
+        let reverts = RevertDetector(path: files.progressPath, identity: identity, log: { effects.log($0) })
+        var nodeIdentity = configuration.identity(identity, daemon: daemon)
+        nodeIdentity.mayInitialise = start.bootstraps || (configuration.raft.bootstrap && identity.clusterID != nil)
         let node: BastionNode
         do {
             node = try BastionNode(
-                identity: configuration.identity(identity, daemon: daemon), durable: try store.load(),
+                identity: nodeIdentity, durable: try store.load(),
                 settings: configuration.nodeSettings, pledgedBallot: try pledges.load(identity.clusterID),
-                seed: .random(in: 1 ... .max), now: SystemClock.now())
+                seed: .random(in: 1 ... .max), now: SystemClock.now(), progress: reverts.progress)
         } catch let error as BastionError {
             throw error
         } catch {
             throw BastionError(.corrupt, "the snapshot of the cluster state cannot be read", detail: "\(error)")
         }
-        let effects = EffectRouter(logs: logs, metrics: metrics, pledges: pledges, cluster: identity.clusterID)
-        self.effects = effects
+        reverts.noteAppended(through: node.raft.lastIndex.rawValue)
         certificates = NodeCertificates(
             files: configuration.ownCertificates, clusterName: configuration.cluster.name, nodeName: configuration.node.name.rawValue,
             names: { [live] in live.configuration.certificateNames }, onEvent: { effects.log($0) })
@@ -94,13 +102,15 @@ package final class Daemon: Sendable {
             store: store, onPersisted: { submit(.persisted(through: $0)) },
             onProblem: { effects.log(NodeEvent(.error, "storage.problem", $0.message, ["detail": $0.detail ?? ""])) },
             onSnapshot: { [metrics] in metrics.noteSnapshot(seconds: $0.inSeconds) }, onFatal: { effects.fatal($0) })
-        let peers = PeerDirectory(configuration: configuration, store: identity, daemon: daemon)
+        let peers = PeerDirectory(configuration: configuration, store: identity, daemon: daemon, reverts: reverts)
+        memberWatch = MemberWatch(
+            configuration: { [live] in live.configuration }, start: start, driver: driver, peers: peers, log: { effects.log($0) })
         transport = PeerTransport(
             settings: configuration.transportSettings, eventLoopGroup: members,
             handlers: PeerHandlers(peers: peers, storage: storage, driver: driver, effects: effects).handlers)
         let desk = NodeDesk()
         gateway = DaemonGateway(
-            driver: driver, transport: transport, health: health, me: configuration.node.name, desk: desk)
+            driver: driver, transport: transport, health: health, me: configuration.node.name, desk: desk, memberWatch: memberWatch)
         (postgres, guardLink) = Daemon.makePostgres(
             configuration, program: program, submit: submit, effects: effects, metrics: metrics, health: health,
             secrets: SecretsClient(driver: driver, transport: transport, member: identity.memberID),
@@ -172,8 +182,8 @@ package final class Daemon: Sendable {
     }
 
     /// K06: a one-voter cluster, only in a directory without state.
-    private static func bootstrapIfAsked(_ store: RaftLogStore, _ configuration: NodeConfiguration) throws(BastionError) {
-        guard configuration.raft.bootstrap, store.identity.clusterID == nil else { return }
+    private static func bootstrap(_ store: RaftLogStore) throws(BastionError) {
+        guard store.identity.clusterID == nil else { return }
         let state = try store.load()
         guard state.entries.isEmpty, state.snapshot == nil else { return }
         try store.adopt(clusterID: ClusterID(rawValue: .random(in: 1 ... .max)), epoch: 1)
@@ -195,7 +205,7 @@ package final class Daemon: Sendable {
                 metrics.note(check)
                 guard let cause = check.facts.outage else { return }
                 effects.log(NodeEvent(.warning, "postgres.check_failed", "health check failed", ["cause": cause]))
-            }, onRewind: { metrics.note($0) }, fetchSecrets: { await secrets.fetch() })
+            }, onRewind: { metrics.note($0) }, fetchSecrets: { await secrets.fetch(fromPrimaryOnly: $0) })
         link.setHealth(interval: settings.healthInterval, timeout: settings.healthTimeout)
         let guardLink = GuardLink(
             program: program, arguments: guardArguments, server: server, submit: submit,

@@ -12,6 +12,8 @@ package final class DaemonSignals: Sendable {
         /// `node restart --daemon`: as a stop; whoever supervises the daemon starts it again.
         case restart(holdMilliseconds: Int64?)
         case fatal(BastionError)
+        /// ST12: a member knows a later state of this node's Raft directory.
+        case reverted(reason: String)
     }
     private enum Event: Sendable {
         case outcome(Outcome)
@@ -22,6 +24,7 @@ package final class DaemonSignals: Sendable {
     private let sources = SignalSources()
 
     func listen() {
+        guard sources.isEmpty else { return }
         let continuation = events.continuation
         sources.add(SIGTERM) { continuation.yield(.outcome(.stop)) }
         sources.add(SIGINT) { continuation.yield(.outcome(.stop)) }
@@ -31,6 +34,8 @@ package final class DaemonSignals: Sendable {
     }
 
     func fail(_ error: BastionError) { events.continuation.yield(.outcome(.fatal(error))) }
+
+    func noteReverted(reason: String) { events.continuation.yield(.outcome(.reverted(reason: reason))) }
 
     /// Ends the daemon as a signal would; for a daemon inside a test.
     package func stop() { events.continuation.yield(.outcome(.stop)) }
@@ -58,6 +63,8 @@ package final class DaemonSignals: Sendable {
 private final class SignalSources: @unchecked Sendable {
     private let queue = DispatchQueue(label: "pgbastion.signals")
     private var sources: [any DispatchSourceSignal] = []
+
+    var isEmpty: Bool { queue.sync { sources.isEmpty } }
 
     func add(_ number: Int32, _ handler: @escaping @Sendable () -> Void) {
         signal(number, SIG_IGN)

@@ -73,7 +73,10 @@ package final class EffectRouter: EffectPerformer {
     package func perform(_ effect: NodeEffect) {
         guard let p = parts.withLock({ $0 }) else { return }
         switch effect {
-        case .persist(let batch): p.storage.persist(batch)
+        case .persist(let batch):
+            if let last = batch.entries.last?.index ?? batch.snapshot?.index { p.peers.reverts.noteAppended(through: last.rawValue) }
+            p.storage.persist(batch)
+        case .persistProgress(let progress): p.peers.reverts.store(progress: progress, of: p.peers.clusterID)
         case .send(let member, let message, let lane): send(message, to: member, lane, p.transport)
         case .act(let id, let action): p.postgres?.perform(id, action)
         case .startStandby: p.guardLink?.startServer(inPlace: nil)
@@ -157,6 +160,8 @@ package final class EffectRouter: EffectPerformer {
     }
 
     func fatal(_ error: BastionError) { parts.withLock { $0 }?.signals.fail(error) }
+
+    func reverted(reason: String) { parts.withLock { $0 }?.signals.noteReverted(reason: reason) }
 
     // MARK: Stopping
 

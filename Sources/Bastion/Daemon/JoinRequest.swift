@@ -4,8 +4,8 @@ import FailoverCore
 import NodeCore
 import RaftIO
 
-/// An empty node asks the members to take it in, until one of them has: because `raft.join` says so, or since its older copy was moved
-/// aside (ST11).
+/// An empty node asks the members to take it in, until one of them has: because `raft.join` says so, or because it has lost its Raft
+/// state (K06, ST11).
 package struct JoinRequest: Sendable {
     private struct Place: Sendable, Hashable {
         var host: String
@@ -13,25 +13,18 @@ package struct JoinRequest: Sendable {
     }
 
     private let configuration: NodeConfiguration
-    /// Members that somebody named, or that answered.
+    /// Members that somebody named.
     private let known: [Place]
+    private let watch: MemberWatch
     private let event: String
     private let reason: String
 
-    /// For `raft.join`.
-    init(_ configuration: NodeConfiguration) {
+    init(_ configuration: NodeConfiguration, rejoins: Bool, watch: MemberWatch) {
         self.configuration = configuration
+        self.watch = watch
         known = configuration.cluster.peers.map { Place(host: $0.host.text, port: $0.port.number) }
-        event = "membership.join"
-        reason = "raft.join"
-    }
-
-    /// ST11: back to members that answered.
-    init(_ configuration: NodeConfiguration, backTo members: [MemberProbe.Answer]) {
-        self.configuration = configuration
-        known = members.map { Place(host: $0.address.host, port: $0.address.port) }
-        event = "membership.rejoin"
-        reason = "its older copy was moved aside (ST11)"
+        event = rejoins ? "membership.rejoin" : "membership.join"
+        reason = rejoins ? "its Raft state was lost or reverted" : "raft.join"
     }
 
     /// Ends when this node is a member, or its task is cancelled.
@@ -65,9 +58,9 @@ package struct JoinRequest: Sendable {
     private func ask(
         _ request: ClusterRequest, _ metadata: RequestMetadata, _ transport: PeerTransport
     ) async -> Result<ClusterReply, BastionError> {
-        var places = known
+        var places = known + watch.membersWithLeader.map { Place(host: $0.host, port: $0.port) }
         var asked: Set = [Place(host: configuration.node.address.text, port: configuration.raft.bindPort.number)]
-        var last = BastionError(.unavailable, "no member is known")
+        var last = BastionError(.unavailable, "no member with a Raft leader answers")
         while !places.isEmpty {
             let place = places.removeFirst()
             guard asked.insert(place).inserted else { continue }

@@ -14,6 +14,10 @@ package final class PeerDirectory: Sendable {
     private let configuration: NodeConfiguration
     private let daemon: DaemonIncarnation
     private let clusterWide: String
+    let reverts: RevertDetector
+    /// Raised when the members change.
+    let changed = Wakeup()
+    private let isOutOfRaft = Atomic(false)
     private let state: Mutex<State>
     private let parts = Mutex<Parts?>(nil)
     /// Files are written here: whoever tells the members must not wait for a disk.
@@ -35,6 +39,8 @@ package final class PeerDirectory: Sendable {
         /// Remembered from before the restart, or learned from the hello of whoever connected here; dropped when the state names
         /// its member.
         var callers: [MemberID: RaftIO.PeerAddress] = [:]
+        var addresses = AnnouncedAddresses()
+        var summary = ""
     }
     private struct Parts: Sendable {
         var transport: PeerTransport
@@ -42,7 +48,8 @@ package final class PeerDirectory: Sendable {
         var postgres: PostgresServer?
     }
 
-    init(configuration: NodeConfiguration, store: StableIdentity, daemon: DaemonIncarnation) {
+    init(configuration: NodeConfiguration, store: StableIdentity, daemon: DaemonIncarnation, reverts: RevertDetector) {
+        self.reverts = reverts
         self.configuration = configuration
         self.daemon = daemon
         clusterWide = SharedConfiguration(configuration).text
@@ -82,8 +89,32 @@ package final class PeerDirectory: Sendable {
                 // For whoever restores or resets a node whose daemon does not run.
                 PeerDirectory.leaderProperty: knowsLeader ? "yes" : "",
                 PeerDirectory.membersProperty: members.joined(separator: ","),
+                PeerHello.summaryProperty: state.withLock { $0.summary }, RevertDetector.helloProperty: reverts.helloValue,
             ])
     }
+
+    func publish(summary: MemberSummary) { state.withLock { $0.summary = MembershipFiles.json(of: summary) } }
+
+    /// ST12, RA25: this node ignores every message, so it neither votes nor follows nor leads.
+    var hasLeftRaft: Bool { isOutOfRaft.load(ordering: .relaxed) }
+
+    /// - Returns: false if it had left before.
+    @discardableResult
+    func leaveRaft() -> Bool { !isOutOfRaft.exchange(true, ordering: .relaxed) }
+
+    var announced: AnnouncedAddresses { state.withLock { $0.addresses } }
+    var movedMembers: [PeerEndpoint] { state.withLock { state in state.members.compactMap(state.addresses.newAddress) } }
+
+    func noteAddress(of hello: PeerHello) { if state.withLock({ $0.addresses.note(hello: hello) }) { update() } }
+
+    func noteUnreachable(_ address: RaftIO.PeerAddress) { if state.withLock({ $0.addresses.note(unreachable: address) }) { update() } }
+
+    func noteNotMoved(_ member: MemberID) {
+        state.withLock { $0.addresses.forgetFailure(of: member) }
+        update()
+    }
+
+    func noteConnected(_ member: MemberID) { if let hello = announced.hello(of: member) { reverts.noteStart(of: hello) } }
 
     func setLeaderKnown(_ isKnown: Bool) { state.withLock { $0.knowsLeader = isKnown } }
 
@@ -133,6 +164,7 @@ package final class PeerDirectory: Sendable {
             for member in members { state.callers[member.memberID] = nil }
         }
         update()
+        changed.raise()
         let addresses = members.map { RaftIO.PeerAddress(memberID: $0.memberID, host: $0.host, port: $0.port) }
         queue.async { [configuration] in
             do throws(BastionError) { try RememberedMembers(configuration).save(addresses) } catch {
@@ -160,7 +192,9 @@ package final class PeerDirectory: Sendable {
 
     private func update() {
         let addresses = state.withLock { state in
-            state.members.map { RaftIO.PeerAddress(memberID: $0.memberID, host: $0.host, port: $0.port) }
+            state.members.map { state.addresses.newAddress(of: $0) ?? $0 }.map {
+                RaftIO.PeerAddress(memberID: $0.memberID, host: $0.host, port: $0.port)
+            }
                 + state.callers.sorted { $0.key < $1.key }.map(\.value)
         }
         parts.withLock { $0 }?.transport.setPeers(addresses)

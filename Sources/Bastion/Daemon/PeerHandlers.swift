@@ -21,12 +21,18 @@ struct PeerHandlers: Sendable {
     }
 
     private func admit(_ hello: PeerHello, _ purpose: PeerPurpose) -> PeerAdmission {
+        if let reason = peers.reverts.evidenceOfRevert(in: hello) {
+            if peers.leaveRaft() { effects.reverted(reason: reason) }
+            return .reject(code: .unavailable, message: "this node's Raft directory is an older copy")
+        }
+        peers.noteAddress(of: hello)
         // A removed member leaves the Raft membership after the state: what is asked for now decides the next attempt.
         if purpose != .probe { Task { await peers.refreshAdmission(from: driver) } }
         return peers.admissionRule.admission(of: hello, for: purpose)
     }
 
     private func received(_ bytes: [UInt8], from hello: PeerHello) {
+        guard !peers.hasLeftRaft else { return }
         if peers.clusterID == nil, let cluster = hello.clusterID {
             join(cluster, hello)
             return  // RA19: nothing is answered before the cluster id is durable; Raft sends again.
@@ -89,6 +95,7 @@ struct PeerHandlers: Sendable {
     private func note(_ event: PeerEvent) {
         switch event {
         case .connected(let member, let lane):
+            peers.noteConnected(member)
             driver.submit(.peersProven(peers.provenMembers))
             guard lane == .urgent else { return }
             effects.log(NodeEvent(.debug, "peer.connected", "connected to a peer", ["member": member.short]))
@@ -102,7 +109,7 @@ struct PeerHandlers: Sendable {
             // RA19: as if the member had said so in a message; the core decides what it is worth.
             let own = peers.hello.memberID
             driver.submit(.message(from: peer.memberID, .node(.removed(own))))
-        default: break
+        case .dialFailed(let peer, _): peers.noteUnreachable(peer)
         }
     }
 }
@@ -113,12 +120,12 @@ struct SecretsClient: Sendable {
     let transport: PeerTransport
     let member: MemberID
 
-    func fetch() async -> PostgresSecrets? {
+    func fetch(fromPrimaryOnly: Bool) async -> PostgresSecrets? {
         let own = member
         let members = await driver.look { node in
             let first = node.state.primary?.memberID
             let others = node.state.sortedNodes.map(\.memberID).filter { $0 != first && $0 != own }
-            return ([first].compactMap { $0 } + others).filter { $0 != own }
+            return ([first].compactMap { $0 } + (fromPrimaryOnly ? [] : others)).filter { $0 != own }
         }
         for other in members {
             do throws(BastionError) {

@@ -35,6 +35,11 @@ package struct GenerationFile: Sendable {
         try save(known)
     }
 
+    /// ST12: another member knows a later state of this one. From now on this machine treats the directory as an older copy.
+    func noteReverted(_ identity: StableIdentity) throws(BastionError) {
+        try save(Content(member: identity.memberID, generation: identity.generation + 1, startID: identity.startID))
+    }
+
     /// Refuses a directory that is older than what is remembered, then remembers the present start.
     package func check(_ store: RaftLogStore) throws(BastionError) {
         let identity = store.identity

@@ -20,6 +20,7 @@ package struct MemberProbe: Sendable {
         package var hello: PeerHello?
         /// Somebody listens there and does not answer like a member, and what was seen of it.
         package var doubt: String?
+        package var hasOtherSecret = false
 
         package init(address: Address, hello: PeerHello? = nil, doubt: String? = nil) {
             self.address = address
@@ -39,40 +40,51 @@ package struct MemberProbe: Sendable {
     /// All at once, in the order of `addresses`. Who does not answer is looked for a second time, by a plain connection: what
     /// follows from silence cannot be taken back, so it does not rest on one program's opinion.
     package func ask(_ addresses: [Address]) async -> [Answer] {
+        var answers = await greet(addresses)
+        let silent = answers.indices.filter { answers[$0].hello == nil }
+        guard !silent.isEmpty else { return answers }
+        let listening = ListenerCheck.listening(silent.map { answers[$0].address }, within: .seconds(2))
+        for (index, isListening) in zip(silent, listening) where !isListening { answers[index].doubt = nil }
+        return answers
+    }
+
+    /// The handshakes alone; every failure is a doubt.
+    ///
+    /// - Parameter onHello: Called for each answer as it arrives.
+    func greet(_ addresses: [Address], onHello: @escaping @Sendable (PeerHello) -> Void = { _ in }) async -> [Answer] {
         guard !addresses.isEmpty else { return [] }
         let transport: PeerTransport
         do throws(BastionError) { transport = try BootstrapCheck(configuration: configuration).makeTransport() } catch {
             return addresses.map { Answer(address: $0, doubt: "it could not be asked: \(error.message)") }
         }
         let limit = limit
-        var answers = await withTaskGroup(of: Reply.self) { group in
+        let answers = await withTaskGroup(of: Reply.self) { group in
             for (index, address) in addresses.enumerated() {
                 group.addTask {
                     do throws(BastionError) {
                         let hello = try await transport.probe(host: address.host, port: address.port, timeout: limit)
                         return Reply(index: index, hello: hello)
                     } catch {
-                        return Reply(index: index, failure: error.message)
+                        return Reply(index: index, failure: error)
                     }
                 }
             }
             var answers = addresses.map { Answer(address: $0) }
             for await reply in group {
                 answers[reply.index].hello = reply.hello
-                answers[reply.index].doubt = reply.failure
+                answers[reply.index].doubt = reply.failure?.message
+                answers[reply.index].hasOtherSecret = reply.failure?.code == .forbidden
+                if let hello = reply.hello { onHello(hello) }
             }
             return answers
         }
         await transport.stop()
-        let silent = answers.indices.filter { answers[$0].hello == nil }
-        let listening = ListenerCheck.listening(silent.map { answers[$0].address }, within: .seconds(2))
-        for (index, isListening) in zip(silent, listening) where !isListening { answers[index].doubt = nil }
         return answers
     }
 
     private struct Reply: Sendable {
         var index: Int
         var hello: PeerHello?
-        var failure: String?
+        var failure: BastionError?
     }
 }

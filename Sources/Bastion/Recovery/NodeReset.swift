@@ -3,6 +3,7 @@ import ClusterModel
 import ConfigFiles
 import FailoverCore
 import Glibc
+import NodeCore
 import Operations
 import RaftCore
 import RaftIO
@@ -15,6 +16,8 @@ package struct NodeReset: Sendable {
         package var purges: [String]
         package var cluster: ClusterID?
         package var lastIndex: UInt64?
+        /// The next start creates a new cluster.
+        package var bootstraps = false
     }
 
     let site: RecoverySite
@@ -27,6 +30,7 @@ package struct NodeReset: Sendable {
         try DirectorySwap.refuseUnfinished(site.directory)
         let time = try site.stamp()
         var plan = Plan(movesTo: nil, purges: try purges(input.purgeOlder?.duration, now: time), cluster: nil, lastIndex: nil)
+        plan.bootstraps = input.bootstrap == true
         guard site.swap.exists else { return plan }
         let content = try site.swap.content()
         guard !content.isEmpty else { return plan }
@@ -86,11 +90,25 @@ package struct NodeReset: Sendable {
         return paths
     }
 
+    /// K06: before the directory is emptied, so that an interrupted reset never looks like the guide's forced bootstrap.
+    private func recordReset(bootstraps: Bool) throws(BastionError) {
+        let directory = site.configuration.node.stateDirectory
+        if access(directory, F_OK) != 0 {
+            guard bootstraps else { return }
+            try StagedDirectory.makeEmpty(directory, owner: site.owner)
+        }
+        let files = MembershipFiles(configuration: site.configuration)
+        // A node that has never started keeps the permission of `config init --bootstrap`.
+        guard bootstraps || files.bootstrapPolicy(configurationPath: site.configurationPath).lastAction != .configured else { return }
+        try files.save(action: bootstraps ? .forced : .reset)
+    }
+
     /// - Returns: Where the old directory is now.
     package func carryOut(_ plan: Plan) throws(BastionError) -> String? {
         let hold = try site.hold()
         defer { withExtendedLifetime(hold) {} }
         do throws(BastionError) {
+            try recordReset(bootstraps: plan.bootstraps)
             if let aside = plan.movesTo {
                 try site.moveAside(to: aside)
                 // The authority of the cluster that this node has left: another one gets another.

@@ -17,15 +17,15 @@ struct OldCopy: Sendable {
     }
 
     let site: RecoverySite
+    /// The operator put the copy there. Otherwise `raft.bootstrap` is a leftover, and the other members may only be down.
+    let mayRecover: Bool
     let log: @Sendable (LogLine.Level, String, [String: String]) -> Void
 
     /// Before the daemon opens its directory. nil: it is no older copy.
-    func resolve() async throws(BastionError) -> Outcome? {
+    func resolve(_ store: StableIdentity, writes: UInt64) async throws(BastionError) -> Outcome? {
         let configuration = site.configuration
-        guard try !site.swap.content().isEmpty, let stored = try RaftLogStore.storedIdentity(in: site.directory) else { return nil }
-        let store = stored.identity
         let memory = GenerationFile(path: configuration.node.generationFile)
-        let isOlder = try memory.knowsNewer(than: store, writes: stored.writes)
+        let isOlder = try memory.knowsNewer(than: store, writes: writes)
         // A copy on a machine that lost everything: nothing here remembers this member. Only where a new cluster is asked for.
         let isUnknown = configuration.raft.bootstrap && store.generation > 0 && memory.isMissing
         guard isOlder || isUnknown, let cluster = store.clusterID else { return nil }
@@ -33,13 +33,14 @@ struct OldCopy: Sendable {
         guard isOlder || directory.complete.membership.voters.count > 1 else { return nil }
         let answers = await MemberProbe(configuration: configuration).ask(site.otherMembers(in: directory.complete.state))
         let ours = answers.filter { $0.belongs(to: cluster) }
-        if let live = ours.first(where: { $0.hasLeader }) {
+        // Without a Raft leader the node waits, empty, and `status` says how to get a quorum.
+        if let live = ours.first(where: { $0.hasLeader }) ?? (mayRecover && configuration.raft.bootstrap ? nil : ours.first) {
             guard isOlder else { return nil }
-            try moveAside(told: "node \(live.name) has a leader")
+            try moveAside(told: "node \(live.name) is running")
             return .rejoins(ours)
         }
         // A member that answers without a leader may be one of a majority that is about to be there.
-        guard configuration.raft.bootstrap, answers.allSatisfy({ $0.hello?.clusterID == nil }) else {
+        guard configuration.raft.bootstrap, mayRecover || isUnknown, answers.allSatisfy({ $0.hello?.clusterID == nil }) else {
             guard isOlder else { return nil }
             throw refused(memory, store)
         }
@@ -69,6 +70,6 @@ struct OldCopy: Sendable {
             detail: "rule ST11: it was last started as generation \(store.generation), this machine remembers a later one. A copy has "
                 + "forgotten votes and entries, so it may not take part, and no member answers that has a leader",
             hint: "if the cluster lives, start it and try again, or run `pgbastion node reset`, then `pgbastion node rejoin` on a member; "
-                + "if every other member is lost, set raft.bootstrap: true, or run `pgbastion raft recover --apply`")
+                + "if every other member is lost, run `pgbastion raft recover --apply`")
     }
 }

@@ -4,6 +4,7 @@ import ConfigFiles
 import FailoverCore
 import FoundationEssentials
 import Operations
+import PostgresControl
 import RaftCore
 import RaftIO
 
@@ -56,7 +57,7 @@ package struct RecoverPlan: Sendable {
     var majority: Int { voters.count / 2 + 1 }
 
     /// Nothing to recover: enough voters run, or will when this node is started.
-    package var quorumExists: Bool { voters.count < 2 || hasLeader || answering.count >= majority || answering.count + 1 >= majority }
+    package var quorumExists: Bool { hasLeader || answering.count + (voters.contains(own.name) ? 1 : 0) >= majority }
     /// Said only when every other voter is accounted for.
     package var isQuorumLost: Bool { !quorumExists && doubts.isEmpty }
     /// Of equals the one with the newest data, which is the one to accept.
@@ -123,10 +124,20 @@ package struct RecoverPlan: Sendable {
             voters: members.voters)
         guard let control else { return facts }
         facts.systemIdentifier = String(control.systemIdentifier)
-        facts.timeline = max(control.timeline, control.minimumRecoveryTimeline).rawValue
-        facts.lsn = "\(max(control.checkpointLSN, control.minimumRecoveryLSN))"
+        // The control file knows only the last checkpoint or restartpoint, which says nothing about who has more.
+        let end = await endOfWAL(site.configuration)
+        facts.timeline = end?.timeline.rawValue
+        facts.lsn = end.map { "\($0.lsn)" }
         facts.state = control.state.rawValue
         return facts
+    }
+
+    /// nil if it cannot be read: the node is then not ranked.
+    private static func endOfWAL(_ configuration: NodeConfiguration) async -> WALPosition? {
+        guard let settings = configuration.postgresql, let directory = settings.dataDirectory else { return nil }
+        do { return try await PostgresServer(configuration.postgresInput(settings, dataDirectory: directory)).endOfWAL() } catch {
+            return nil
+        }
     }
 
     /// The survivors in a file that `raft recover -o json` wrote.

@@ -73,7 +73,7 @@ extension ConfigurationKey {
         Self("cluster.name", \.cluster.name, .clusterName, "in backups, metrics and confirmations", .cluster),
         Self(
             "cluster.peers", \.cluster.peers, .peers(defaultPort: 8300),
-            "members: asked for a running cluster before a bootstrap, and by raft.join; the port is raft.bind_port unless given",
+            "members to contact before a bootstrap, for raft.join, and after address changes; the port is raft.bind_port unless given",
             standard: "empty",
             example: "[10.0.1.2, 10.0.1.3]"),
     ]
@@ -125,7 +125,7 @@ extension ConfigurationKey {
             example: "0.0.0.0"),
         Self(
             "raft.bootstrap", \.raft.bootstrap, .flag,
-            "true on the first node only: forms a cluster when there is no state and no known member has a leader; harmless afterwards"),
+            "true on the first node only: creates the cluster at its first start; if the node loses its state later, it rejoins instead"),
         Self(
             "raft.join", \.raft.join, .flag,
             "true: a node without state asks cluster.peers to take it in, which needs the cluster's secret; harmless afterwards"),

@@ -36,6 +36,10 @@ extension NodeAgent {
             return startAsStandby(wanted, c)
         case .diverged(let why):
             if primaryMayHaveMovedOn(stopped, primary, c) { return [.watchClosely] }
+            if let contradiction = RevertedData.contradiction(by: c.me, stopped: stopped, in: c.state) {
+                (memory.state, memory.failure) = ("failed", contradiction)
+                return []
+            }
             memory.state = "rewinding"
             memory.failure = why
             return rejoin(upstream, stopped, primary, c)

@@ -99,13 +99,17 @@ package struct CandidateSelection: Sendable, Hashable {
         guard q.state.mayContinueServed(pledge.position.timeline) else {
             return no("AG18: timeline \(pledge.position.timeline) is not in the lineage")
         }
-        if !lossless, let served = lineage?.links.last?.timeline, pledge.position.timeline < served {
+        let isForced = q.state.operation?.toIsFixed == true && q.state.operation?.allowDataLossBytes == .max
+        if !lossless, !isForced, let reached = proof.reverted[node.name] {
+            return no("SE12: its data was reverted: its WAL ends at \(pledge.position.lsn) and had reached \(reached.lsn)")
+        }
+        if !lossless, !isForced, let served = lineage?.links.last?.timeline, pledge.position.timeline < served {
             return no("SE5: timeline \(pledge.position.timeline), the last primary served on \(served)")
         }
         let reached = proof.point(of: pledge) ?? pledge.position
         let loss =
             proof.bound.map { $0.timeline == reached.timeline ? $0.lsn - reached.lsn : nil }
-            ?? q.lastPrimaryLSN.map { $0 - reached.lsn }
+            ?? (isForced ? nil : q.lastPrimaryLSN.map { $0 - reached.lsn })
         let allowed = isAllowed(q, loss: loss ?? nil)
         guard lossless || allowed else { return no("D19: not proven lossless") }
         return .success(

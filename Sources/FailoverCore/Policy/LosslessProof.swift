@@ -6,6 +6,8 @@ package struct LosslessProof: Sendable, Hashable {
     package var bound: WALPosition?
     /// Why a rule is not covered, per rule, for `explain`.
     package var missing: [String]
+    /// SE12: nodes whose data lacks WAL that it once had, with the position it had reached. They count as silent.
+    package let reverted: [NodeName: WALPosition]
     private var rules: [AckRule]
     /// Per rule: the position that must be reached; nil: not covered.
     private var covers: [WALPosition?]
@@ -23,6 +25,9 @@ package struct LosslessProof: Sendable, Hashable {
         self.lineage = lineage
         missing = []
         covers = []
+        let reverted = RevertedData.find(in: pledges, rules: rules, lineage: lineage)
+        self.reverted = reverted
+        let pledges = pledges.filter { reverted[$0.key] == nil }
         for (i, rule) in rules.enumerated() {
             let byPrimary = coveredByPrimary(rules[i...], pledges)
             let bySet = coveredBySet(rule, pledges)
@@ -47,6 +52,7 @@ package struct LosslessProof: Sendable, Hashable {
         let point = point(of: answer)
         return rules.indices.allSatisfy { i in
             if let cover = covers[i], let point, point >= cover { return true }
+            guard reverted[answer.node] == nil else { return false }
             return rules[i...].contains { $0.primary.node == answer.node && $0.primary.dataID == answer.dataID }
         }
     }

@@ -6,6 +6,7 @@ package enum FailoverOperation: CatalogueOperation {
         package var node: NodeName?
         package var to: NodeName?
         package var allowDataLoss: SizeValue?
+        package var allowUnknownLoss: Bool?
         package init(to: NodeName?, allowDataLoss: SizeValue? = nil) {
             self.to = to
             self.allowDataLoss = allowDataLoss
@@ -25,6 +26,9 @@ package enum FailoverOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "allow_data_loss", kind: .size, help: "promote although so much may be lost (destructive)",
                 example: "1MiB", raisesRiskTo: .destructive),
+            ParameterDefinition(
+                name: "allow_unknown_loss", kind: .flag, help: "promote the named node even if the loss cannot be bounded (destructive)",
+                raisesRiskTo: .destructive),
         ],
         risk: .disruptive, scope: .leader, checks: ["node.is_replica", "node.healthy", "loss_within_limit"],
         isIdempotent: false,
@@ -35,7 +39,13 @@ package enum FailoverOperation: CatalogueOperation {
         _ input: Input, in context: OperationContext
     ) async throws(BastionError) -> RoleChangeOutput {
         let target = try RoleChangeOutput.target(input.node, input.to)
-        let request = ClusterRequest.failover(to: target, allowDataLossBytes: input.allowDataLoss?.bytes)
+        guard input.allowUnknownLoss != true || (target != nil && input.allowDataLoss == nil) else {
+            throw BastionError(
+                .usage, "--allow-unknown-loss needs a node, and excludes --allow-data-loss",
+                hint: "`pgbastion status` names the node with the newest data")
+        }
+        let allowed = input.allowUnknownLoss == true ? UInt64.max : input.allowDataLoss?.bytes
+        let request = ClusterRequest.failover(to: target, allowDataLossBytes: allowed)
         let old = await context.gateway.view().primary?.name
         return try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
     }

@@ -87,6 +87,8 @@ package struct StatusOutput: OperationOutput {
     package var staleSeconds: Double
     /// What is wrong, in sentences; empty when nothing is.
     package var findings: [String]
+    /// What only an operator can repair, with the commands; absent when there is nothing.
+    package var hints: [RecoveryHint]?
     /// The exit status `--exit-code` asked for.
     package var exit: Int32
 
@@ -117,6 +119,7 @@ package struct StatusOutput: OperationOutput {
         standbyOf = view.standby?.upstream.address
         staleSeconds = view.staleSeconds
         self.findings = findings
+        hints = view.hints
         exit = 0
     }
 
@@ -176,6 +179,7 @@ extension StatusOutput {
         lines.append(table)
         // What keeps a single server from running or following, in its own words.
         lines += findings.filter { finding in nodes.contains { finding.hasPrefix($0.name + ": ") } }
+        lines += (hints ?? []).flatMap(\.lines)
         return lines.joined(separator: "\n")
     }
 
@@ -183,6 +187,7 @@ extension StatusOutput {
         let leader = raft.leaderID.isEmpty ? "no leader" : "leader \(raft.leaderID)"
         let reached = "\(raft.votersReachable)/\(raft.voters)"
         if raft.voters == 0 {
+            guard hints == nil else { return "\(cluster.name) · \(raft.node) is not a member" }
             return "\(cluster.name) · \(raft.node) is no member yet: run `pgbastion peer add \(raft.node) ADDRESS` on a member"
         }
         let quorum = raft.hasQuorum ? "quorum \(reached), tolerates \(raft.failuresTolerated)" : "NO QUORUM \(reached)"

@@ -49,6 +49,10 @@ extension RuleTable {
         ST9 a write that takes longer than 1 s is a stall; no lease or timer waits for it
         ST10 a clean stop leaves a directory that can be copied
         ST11 an old copy of a Raft directory takes no part: it would have forgotten votes
+        ST12 members record each other's starts and log positions; a node that is behind that record was reverted, and rejoins empty
+        RA24 a restarted node reads the members' addresses from its stored log, without waiting for a Raft leader
+        RA25 a member of a cluster that was replaced by a restore or recovery leaves Raft, unless its primary still serves
+        RA26 a member that cannot be reached at its registered address is registered at the address it announces
         CS1 applying an entry depends on the state and the entry only
         CS2 an entry proposed in one term and committed in another changes nothing
         CS3 commands of the policy are made only by the leader's own policy
@@ -96,6 +100,7 @@ extension RuleTable {
         SE9 a change of the set is settled when enough members have flushed what was written before it
         SE10 a failed promotion is given up, its node fenced and left out, and the next candidate is tried
         SE11 every failover leaves its evidence: answers, silent nodes, positions, what may be lost
+        SE12 data with less WAL than it is known to have had was reverted: it proves nothing and is not promoted automatically
         SW1 a switchover waits for the archiver no longer than for a slow session
         SW2 undoing a switchover ends with the old primary writable under its lease
         SW3 a new leader goes on from the committed phase

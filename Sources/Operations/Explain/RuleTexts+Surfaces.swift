@@ -6,7 +6,7 @@ extension RuleTable {
         K03 the address of a node is required: IPv4, IPv6 or a host name
         K04 the Raft directory has a default, and one daemon at a time uses it
         K05 members talk on port 8300 unless the file says otherwise
-        K06 bootstrap founds a cluster only with an empty directory, and only when no known member answers for one
+        K06 a node bootstraps only without Raft state and if no member is running; a former member only on the operator's request
         K07 the proxy's primary port is 5432
         K08 the proxy's replica port is 5433
         K09 the port of the API is 8080

@@ -35,6 +35,7 @@ package struct RecoverInput: Codable, Sendable {
 /// The parameters of `node reset`.
 package struct ResetInput: Codable, Sendable {
     package var purgeOlder: DurationValue?
+    package var bootstrap: Bool?
     package var override: [String]?
 
     package init(override: [String] = []) { self.override = override }

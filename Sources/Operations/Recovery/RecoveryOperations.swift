@@ -120,6 +120,9 @@ package enum RecoveryOperations {
             ParameterDefinition(
                 name: "purge_older", kind: .duration, help: "also remove what earlier resets and undone restores kept, if older than this",
                 example: "30d"),
+            ParameterDefinition(
+                name: "bootstrap", kind: .flag,
+                help: "create a new cluster from this node's data at the next start, unless a member is running"),
             ParameterDefinition(name: "override", kind: .textList, help: "let this check not refuse", example: "only_voter"),
         ],
         examples: ["pgbastion node reset", "pgbastion node reset --confirm node2", "pgbastion node reset --purge-older 30d"],

@@ -54,7 +54,7 @@ package final class SimDaemon {
         do {
             node = try BastionNode(
                 identity: identity, durable: machine.disk.durable, settings: sim.plan.settings(of: machine.index),
-                pledgedBallot: machine.disk.pledge, seed: sim.random.number(), now: machine.stamp)
+                pledgedBallot: machine.disk.pledge, seed: sim.random.number(), now: machine.stamp, progress: machine.disk.progress)
         } catch {
             return sim.violate("RA14", "\(machine.name) cannot read its own log: \(error)")
         }
@@ -214,6 +214,7 @@ package final class SimDaemon {
             replies.removeValue(forKey: id)?(result)
         // The simulator compares whole states (CH5).
         case .readConfirmed, .measured, .digest, .authority: break
+        case .persistProgress(let progress): machine.disk.progress = progress
         case .hook(let call): run(call)
         case .archive(let snapshot): sim.restore?.archived(snapshot)
         case .virtualAddress(let order): machine.address.obey(order)

@@ -1,5 +1,6 @@
 import ClusterModel
 import FailoverCore
+import NodeCore
 import RaftCore
 
 /// What a machine has on stable storage besides PostgreSQL's data: the Raft directory and the pledge file.
@@ -11,6 +12,7 @@ final class SimDisk {
     private var entries: [LogEntry] = []
     private var waiting: [PersistBatch] = []
     private(set) var pledge = FencingToken.never
+    var progress = MemberProgress()
     /// Everything written by then is durable, in order.
     private var busyUntil: Int64 = 0
 
@@ -53,6 +55,7 @@ final class SimDisk {
     var waitingCount: Int { waiting.count }
 
     func wipe() {
+        progress = MemberProgress()
         busyUntil = 0
         hardState = HardState()
         snapshot = nil

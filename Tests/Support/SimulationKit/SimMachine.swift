@@ -76,6 +76,19 @@ package final class SimMachine {
         postgres.freeze()
     }
 
+    /// Takes a snapshot of the data volume. The returned function puts it back; call it while the machine is off.
+    ///
+    /// - Parameter withProgress: The node also forgets what it has recorded about WAL positions since.
+    package func snapshotData(withProgress: Bool = false) -> () -> Void {
+        var files = postgres.files
+        files.cut(to: files.flushed)
+        return { [self, files, progress = disk.progress] in
+            sim.tell("\(name) is reverted to a snapshot")
+            postgres.files = files
+            if withProgress { disk.progress = progress }
+        }
+    }
+
     /// Breaks AS1 on this machine.
     package func changeClock(rate: Double) { clock.change(rate: rate, now: sim.now) }
 

@@ -1,0 +1,80 @@
+import ClusterModel
+import FailoverCore
+
+/// Tells the operator what to decide when a cluster has a Raft leader, but may not choose a primary or discard data by itself.
+package struct PrimaryAdvisor: Sendable {
+    private let state: ClusterState
+    private let reports: [NodeName: NodeReport]
+    private let node: NodeName
+    private let wallTime: Int64
+
+    /// A failover that takes this much longer than the lease is waiting for something that may never come.
+    private static let stalledAfterMilliseconds: Int64 = 5000
+
+    /// - Parameter reports: Of the nodes that are reachable now.
+    package init(state: ClusterState, reports: [NodeName: NodeReport], node: NodeName, wallTime: Int64) {
+        self.state = state
+        self.reports = reports
+        self.node = node
+        self.wallTime = wallTime
+    }
+
+    package var hints: [RecoveryHint] { [acceptance ?? stalledFailover].compactMap { $0 } + keptData }
+
+    /// The node with the most WAL. WAL beyond a fork of the cluster's history does not count.
+    private var newest: NodeName? {
+        let positions: [(name: NodeName, end: WALPosition)] = state.dataNodes.compactMap { record in
+            guard record.standing == .ready || record.standing == .joining, let end = reports[record.name]?.position,
+                state.barrier != nil || state.mayContinueServed(end.timeline)
+            else { return nil }
+            return (record.name, end)
+        }
+        return positions.max { $0.end < $1.end }?.name
+    }
+
+    /// Names the data nodes that may have newer data than `newest`.
+    private var condition: String? {
+        let unknown: [NodeName] = state.sortedNodes.filter { record in
+            guard record.kind == .data else { return false }
+            guard let report = reports[record.name], let facts = report.facts else { return true }
+            return facts.dataDirectory == .present && facts.unfinishedJob == nil && report.position == nil
+        }.map(\.name)
+        return unknown.isEmpty ? nil : "if the data of \(QuorumAdvisor.list(unknown)) cannot be brought back first"
+    }
+
+    private var acceptance: RecoveryHint? {
+        guard let barrier = state.barrier, barrier.accepted == nil, !state.isStandby else { return nil }
+        let problem: String = "the cluster was restored and waits for its primary to be accepted"
+        guard let newest else { return RecoveryHint(problem: "\(problem); no member has reported usable data yet") }
+        return RecoveryHint(
+            problem: "\(problem); \(newest) has the newest data of the current members", condition: condition, mayLoseData: true,
+            steps: [.init(on: node, run: "pgbastion resume --accept-primary \(newest)")])
+    }
+
+    private var stalledFailover: RecoveryHint? {
+        guard let operation = state.operation, operation.kind == .failover, operation.isAutomatic, operation.phase == .pledge,
+            let since = operation.phases.last?.at, state.hold == nil,
+            wallTime - since >= state.leases.waitMilliseconds + Self.stalledAfterMilliseconds
+        else { return nil }
+        guard let newest else {
+            return RecoveryHint(
+                problem: "no reachable node has usable data. Start the other members, or restore a backup with "
+                    + "`pgbastion restore latest --bootstrap`")
+        }
+        return RecoveryHint(
+            problem:
+                "no eligible node is proven to have every acknowledged commit (see `pgbastion explain`); \(newest) has the newest data",
+            condition: condition, mayLoseData: true, steps: [.init(on: node, run: "pgbastion failover \(newest) --allow-unknown-loss")])
+    }
+
+    private var keptData: [RecoveryHint] {
+        reports.sorted { $0.key < $1.key }.compactMap { name, report in
+            guard let stopped = report.stopped, report.runningDirective == nil,
+                let problem = RevertedData.contradiction(by: name, stopped: stopped, in: state)
+            else { return nil }
+            return RecoveryHint(
+                problem: problem, condition: "after copying its data directory to recover those commits", mayLoseData: true,
+                steps: [.init(on: node, run: "pgbastion node reinit \(name)")])
+        }
+    }
+}
