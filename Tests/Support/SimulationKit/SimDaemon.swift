@@ -59,6 +59,9 @@ package final class SimDaemon {
             return sim.violate("RA14", "\(machine.name) cannot read its own log: \(error)")
         }
         sim.tell("\(machine.name) daemon starts")
+        // No Raft directory is reverted here, so no member may know more of this one than it has.
+        let known = sim.machines.compactMap { $0.disk.progress.logIndexes[machine.memberID] }.max() ?? 0
+        if known > node?.raft.lastIndex.rawValue ?? 0 { sim.violate("ST12", "\(machine.name) would be taken for an older copy") }
         sim.checks.raft.started(machine.index, node)
         (route, guardStatus, replies, isStarting, isConnected) = (RoutingTable(), nil, [:], false, false)
         (observeInterval, workerBusyUntil, progress) = (seconds(1), 0, nil)

@@ -89,6 +89,9 @@ package final class SimMachine {
         }
     }
 
+    /// Commits that this node's data lacks no longer count as promised.
+    package func giveUpMissingCommits() { sim.checks.commits.accepted(postgres.files) }
+
     /// Breaks AS1 on this machine.
     package func changeClock(rate: Double) { clock.change(rate: rate, now: sim.now) }
 
