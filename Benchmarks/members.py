@@ -17,7 +17,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Tests", "Upgrade"))
 from upgrade import Cluster, become, wait
-from wire import UnixConnection
+from Lab.wire import UnixConnection
 
 COMMITS, ELECTIONS = 2000, 15
 

@@ -9,7 +9,7 @@ from figures import row, summary
 from patroni import Patroni
 from pgbastion import Pgbastion
 from processes import Failure, together
-from wire import SQLError
+from Lab.wire import SQLError
 from writer import Writer
 
 TITLE = "Availability"

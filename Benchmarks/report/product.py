@@ -6,10 +6,10 @@ import signal
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent.parent / "Tests/Chaos"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent.parent / "Tests"))
 
 from processes import Failure, below, is_server, kill, send, wait
-from wire import Session, SQLError
+from Lab.wire import Session, SQLError
 
 TABLE = "ledger"
 

@@ -8,7 +8,7 @@ import time
 from figures import curve, row
 from pgbastion import Pgbastion
 from processes import Failure, free_ports, is_alive, postgres_programs, processor_seconds, resident_memory, run, start, together, wait
-from wire import Session, SQLError
+from Lab.wire import Session, SQLError
 
 TITLE = "Proxy"
 SECONDS = 900

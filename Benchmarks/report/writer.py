@@ -4,7 +4,7 @@ import threading
 import time
 
 import product  # Makes the next line possible.
-from wire import Session, SQLError
+from Lab.wire import Session, SQLError
 
 INTERVAL = 0.005
 # A client that hears nothing for so long gives up, and connects anew.

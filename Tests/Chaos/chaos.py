@@ -13,7 +13,6 @@ import random
 import shutil
 import statistics
 import sys
-import tempfile
 import threading
 import time
 
@@ -22,9 +21,12 @@ sys.dont_write_bytecode = True
 
 import starved
 from faults import Run, round_of
+from Lab import Failure, image
+from Lab.commands import run
+from Lab.lab import SERVER_LOG
+from Lab.runner import run_alone
 from load import Load, missing
-from machines import Machine, inside, make_segment, run
-from wire import get
+from machines import FaultyMachine
 
 WHOLE_WITHIN = 60
 # Starved seconds do not count, but a cluster that never recovers is not excused.
@@ -33,10 +35,6 @@ AT_MOST = 3 * WHOLE_WITHIN
 STAYS = 3
 # A round begins only when so many seconds are left.
 ROUND = 30
-
-
-class Failure(Exception):
-    pass
 
 
 class Clock(threading.Thread):
@@ -60,13 +58,11 @@ class Clock(threading.Thread):
 
 
 class Chaos:
-    # What else is in the configuration of each machine.
-    extra = ""
-
-    def __init__(self, options, directory, program):
-        self.options, self.directory, self.program = options, directory, program
-        self.began = time.monotonic()
-        self.journal = open(f"{directory}/chaos.log", "w", buffering=1)
+    def __init__(self, options, lab):
+        self.options, self.lab, self.directory = options, lab, lab.results
+        # What else is in the configuration of each machine.
+        self.settings = {}
+        self.began = lab.started
         self.machines, self.load, self.clock = [], None, Clock()
         self.current = []
         self.recoveries, self.kinds, self.pauses = [], {}, []
@@ -75,24 +71,20 @@ class Chaos:
     def say(self, text):
         line = f"{time.strftime('%H:%M:%S', time.gmtime())} {time.monotonic() - self.began:6.1f} s  {text}"
         print(line, flush=True)
-        self.journal.write(line + "\n")
+        self.lab.log(text)
 
     # The cluster
 
     def form(self):
-        make_segment()
-        self.machines = [Machine(number, self.directory, self.program, self.extra) for number in (1, 2, 3)]
-        self.prepare(self.machines[0])
-        for machine in self.machines:
-            machine.power_on()
+        self.machines = [self.lab.machine(f"node{number}", watched=False, kind=FaultyMachine) for number in (1, 2, 3)]
         first = self.machines[0]
+        self.prepare(first)
+        self.lab.configure(first, settings=self.settings)
+        first.run("systemctl enable --now pgbastion")
         self.until("the first server is writable", 90, lambda: self.sql(first, "CREATE TABLE ledger (writer int, number int)"))
         # Clients need no password here. The rules are copied with the data.
-        rules = f"{first.disk}/data/pg_hba.conf"
-        with open(rules) as file:
-            text = file.read()
-        with open(rules, "w") as file:
-            file.write("local all chaos trust\nhost all chaos 10.78.0.0/24 trust\n" + text)
+        rules = first.path(first.sql("SHOW hba_file"))
+        rules.write_text("local all chaos trust\nhost all chaos samenet trust\n" + rules.read_text())
         for statement in (
             "CREATE ROLE chaos LOGIN",
             # Each look at a replica is an error there: the server's log would hold nothing else.
@@ -103,8 +95,10 @@ class Chaos:
         ):
             self.until(statement, 20, lambda: self.sql(first, statement))
         for other in self.machines[1:]:
-            self.until(f"{other.name} is a member", 60, lambda: self.succeeds(first, "peer", "add", other.name, other.address))
+            self.lab.configure(other, join=first, settings=self.settings)
+            other.run("systemctl enable --now pgbastion")
         self.load = Load(self.machines)
+        self.lab.watchers += self.load.watchers
         self.until("the cluster is whole", 120, lambda: not self.flaw(0))
 
     def prepare(self, first):
@@ -112,15 +106,7 @@ class Chaos:
 
     def sql(self, machine, statement):
         try:
-            run("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups",
-                "psql", "-XAtq", "-h", f"{machine.disk}/run", "-p", "5434", "-d", "postgres", "-c", statement)
-            return True
-        except RuntimeError:
-            return False
-
-    def succeeds(self, machine, *words):
-        try:
-            machine.pgbastion(*words, check=True)
+            machine.sql(statement, timeout=30)
             return True
         except RuntimeError:
             return False
@@ -131,10 +117,6 @@ class Chaos:
             if time.monotonic() > end:
                 raise Failure(f"not within {seconds} s: {what} {self.flaw(0) if self.load else ''}")
             time.sleep(0.3)
-
-    def status(self, machine):
-        answer = get(machine.api, "/v1/operations/status")
-        return answer.get("data") if isinstance(answer, dict) else None
 
     def flaw(self, since):
         """What is missing to a whole cluster; `since`: rows sent earlier prove nothing. None: it is whole."""
@@ -148,7 +130,7 @@ class Chaos:
             if writer.sent <= since:
                 return f"no row through the proxy of node{writer.number}: {writer.error}"
         for machine in self.machines:
-            status = self.status(machine)
+            status = machine.status()
             if not status:
                 return f"the daemon of {machine.name} does not answer"
             if (status.get("primary") or {}).get("name") != writable[0].name:
@@ -164,12 +146,12 @@ class Chaos:
 
     def target(self, role):
         """The machine that has the role now. Without a primary, the one that was writable last."""
-        primary = max(self.load.watchers, key=lambda watcher: watcher.last).machine
+        primary = max(self.load.watchers, key=lambda watcher: watcher.last_writable).machine
         if role == "primary":
             return primary
         if role == "leader":
             for machine in self.machines:
-                leader = ((self.status(machine) or {}).get("raft") or {}).get("leader_id")
+                leader = (machine.status().get("raft") or {}).get("leader_id")
                 for one in self.machines:
                     if one.name == leader:
                         return one
@@ -226,10 +208,7 @@ class Chaos:
 
     def audit(self):
         """No second writer, and every acknowledged row on every server."""
-        double = self.load.two_writers()
-        if double:
-            seconds, begin, who = double
-            raise Failure(f"two writable servers: {who} for at least {seconds:.3f} s from {begin - self.began:.1f} s on")
+        self.lab.check_single_writer()
         expected = self.load.acknowledged()
         for machine in self.machines:
             lost = missing(machine, expected, 15)
@@ -241,28 +220,18 @@ class Chaos:
     def go(self):
         self.clock.start()
         self.say(f"seed {self.options.seed}; what is kept of a failure: {self.directory}")
-        number, end, reason = self.options.first, self.began + 60 * self.options.minutes, None
+        number, end = self.options.first, self.began + 60 * self.options.minutes
         try:
             self.form()
             self.say("the cluster is whole")
             while number == self.options.first or time.monotonic() + ROUND < end:
                 self.round(number)
                 number += 1
-        except KeyboardInterrupt:
-            self.say("interrupted")
-            return 130
-        except (Failure, RuntimeError) as failure:
-            reason = f"FAILED in round {number}: {failure}"
-            self.say(reason)
+        except RuntimeError as failure:
             self.fail(number)
-            return 1
+            raise Failure(f"FAILED in round {number}: {failure}") from failure
         finally:
             self.summary()
-            if reason:
-                self.say(reason)
-            for machine in self.machines:
-                machine.power_off()
-        return 0
 
     # Reports
 
@@ -280,10 +249,10 @@ class Chaos:
 
     def explain(self):
         for machine in self.machines:
-            for verb in ("status", "explain"):
-                self.say(f"{machine.name}: pgbastion {verb}\n{machine.pgbastion(verb)}")
-            for name, count in ((machine.log, 25), (f"{machine.disk}/state/postgresql/postgresql.log", 12)):
-                self.say(f"{machine.name}: end of {os.path.basename(name)}\n{run('tail', '-n', str(count), name, check=False)}")
+            for verb in ("status", "explain") if machine.is_on else ():
+                self.say(f"{machine.name}: pgbastion {verb}\n{machine.run('pgbastion ' + verb, timeout=20, check=False, log=False)}")
+            self.say(f"{machine.name}: end of the journal\n{machine.journal('--lines=25')}")
+            self.say(f"{machine.name}: end of the server's log\n{run('tail', '-n', '12', machine.path(SERVER_LOG), check=False)}")
 
     def summary(self):
         kinds = ", ".join(f"{count} {kind}" for kind, count in sorted(self.kinds.items()))
@@ -294,6 +263,14 @@ class Chaos:
                 f"longest pause of writes {max(self.pauses):.1f} s; {self.clock.starved:.0f} s starved")
         rows = len(self.load.acknowledged()) if self.load else 0
         self.say(f"{rows} rows acknowledged, {self.audited} of them looked for on every server, {self.lost} lost")
+
+
+def in_lab(name, test, program=None):
+    """Runs `test(lab)` on machines that have `program`, by default PGBASTION_BINARY, and returns an exit status."""
+    program = program or os.environ.get("PGBASTION_BINARY", "")
+    if not os.path.isfile(program):
+        sys.exit(f"{name}: no program at {program!r}; `make program` builds it, and PGBASTION_BINARY names it")
+    return run_alone(name, test, lambda directory: image.with_program(directory, os.path.realpath(program)))
 
 
 def main():
@@ -307,22 +284,7 @@ def main():
         for number in range(options.first, options.first + 40):
             print(number, "; ".join(map(str, round_of(options.seed, number))))
         return 0
-    program = os.path.realpath(os.environ.get("PGBASTION_BINARY", ""))
-    if not os.path.isfile(program):
-        sys.exit("chaos: PGBASTION_BINARY names no program; `make program` builds it")
-    if os.geteuid() != 0:
-        sys.exit("chaos: machines are made of namespaces: run it as root")
-    directory = tempfile.mkdtemp(prefix="pgbastion-chaos-")
-    os.chmod(directory, 0o755)
-    # The build may replace the program, and user postgres may not be able to read it where it is.
-    copy = f"{directory}/pgbastion"
-    shutil.copyfile(program, copy)
-    os.chmod(copy, 0o755)
-    status = inside(lambda: Chaos(options, directory, copy).go())
-    os.unlink(copy)
-    if status in (0, 130):
-        shutil.rmtree(directory)
-    return status
+    return in_lab("chaos", lambda lab: Chaos(options, lab).go())
 
 
 if __name__ == "__main__":

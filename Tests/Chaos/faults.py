@@ -9,7 +9,7 @@ import random
 import time
 from dataclasses import dataclass
 
-from wire import SQLError, Session
+from Lab.wire import SQLError, Session
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ def stutter(run):
 def power(run):
     run.machine.power_off()
     run.wait()
-    run.machine.power_on()
+    run.machine.power_on(wait_for_units=False)
 
 
 def blackout(run):
@@ -62,7 +62,7 @@ def blackout(run):
         machine.power_off()
     run.wait()
     for machine in run.machines:
-        machine.power_on()
+        machine.power_on(wait_for_units=False)
         time.sleep(0.5)
 
 

@@ -13,20 +13,16 @@ import json
 import os
 import random
 import re
-import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
 
-from chaos import Chaos, Failure
-from machines import inside
+from chaos import Chaos, Failure, in_lab
 from segment import join
-from wire import SQLError
 
 PAUSE = 1.0
 # Between two pauses: the cluster is back in step before the next one, as it would be with faults that have nothing to do with each other.
@@ -36,16 +32,16 @@ LATE = re.compile(r"event=lease\.renewed_late.*?left_ms=(-?\d+)")
 
 
 class Noise(Chaos):
-    def __init__(self, options, directory, program):
-        super().__init__(options, directory, program)
+    def __init__(self, options, lab):
+        super().__init__(options, lab)
         self.dice = random.Random(options.seed)
-        self.extra = f"failover: {{primary_lease: {options.lease}ms}}\n" if options.lease else ""
+        self.settings = {"failover.primary_lease": f"{options.lease}ms"} if options.lease else {}
         self.pauses_made = {}
 
     def appointment(self):
         """Who is the primary, and under which timeline: it changes with every failover and switchover."""
         for machine in self.machines:
-            primary = (self.status(machine) or {}).get("primary") or {}
+            primary = machine.status().get("primary") or {}
             if primary.get("name"):
                 return primary["name"], primary.get("timeline")
         return None
@@ -60,7 +56,7 @@ class Noise(Chaos):
         process = self.dice.choice(found)
         role = "primary" if machine.name == self.first[0] else "other"
         self.pauses_made[f"{kind} ({role})"] = self.pauses_made.get(f"{kind} ({role})", 0) + 1
-        self.journal.write(f"{time.strftime('%H:%M:%S', time.gmtime())} {machine.name}: {kind} {process} stands still\n")
+        self.lab.log(f"{machine.name}: {kind} {process} stands still")
         try:
             os.kill(process, signal.SIGSTOP)
             time.sleep(PAUSE)
@@ -76,26 +72,24 @@ class Noise(Chaos):
         """What the logs tell since the noise began, and how little of a lease was ever left."""
         found, left = [], []
         for machine in self.machines:
-            with open(machine.log, errors="replace") as file:
-                file.seek(self.marks[machine])
-                for line in file:
-                    match = FAILED.search(line)
-                    # A replica's guard holds no lease; only what serves can be demoted.
-                    if match and "token=none" not in line:
-                        found.append(f"{machine.name}: {line.strip()[:200]}")
-                    late = LATE.search(line)
-                    if late:
-                        left.append(int(late.group(1)))
+            for line in machine.journal("--unit=pgbastion", f"--since=@{self.since:.6f}").splitlines():
+                match = FAILED.search(line)
+                # A replica's guard holds no lease; only what serves can be demoted.
+                if match and "token=none" not in line:
+                    found.append(f"{machine.name}: {line.strip()[:200]}")
+                late = LATE.search(line)
+                if late:
+                    left.append(int(late.group(1)))
         return found, left
 
     def go(self):
         self.clock.start()
-        loops, status, seen, pause = [], 0, [], None
+        loops, seen, pause = [], [], None
         try:
             self.form()
             self.until("the primary leads no longer", 60, lambda: self.target("leader") is not self.target("primary"))
             self.first = self.appointment()
-            self.marks = {machine: os.path.getsize(machine.log) for machine in self.machines}
+            self.since = time.time()
             join(self.machines)
             loops = [
                 subprocess.Popen([sys.executable, "-c", "while True: pass"], stdin=subprocess.DEVNULL) for _ in range(self.options.loops * (os.cpu_count() or 1))]
@@ -114,11 +108,6 @@ class Noise(Chaos):
             if seen:
                 raise Failure(f"{len(seen)} events of failovers and demotions")
             self.say(f"no failover and no demotion in {self.options.minutes:g} minutes")
-        except KeyboardInterrupt:
-            status = 130
-        except (Failure, RuntimeError, SQLError, OSError) as failure:
-            self.say(f"FAILED: {failure}")
-            status = 1
         finally:
             for loop in loops:
                 loop.kill()
@@ -126,15 +115,7 @@ class Noise(Chaos):
                 _, left = self.failures()
                 self.say(f"renewed late {len(left)} times, least left {min(left, default=None)} ms; {self.clock.starved:.0f} s starved")
                 self.say("stood still: " + ", ".join(f"{count} x {kind}" for kind, count in sorted(self.pauses_made.items())))
-            if status == 1:
-                for machine in self.machines:
-                    shutil.copy(machine.log, f"{self.directory}/{machine.name}.kept.log")
-                self.say(f"kept: {self.directory}")
-            for machine in self.machines:
-                machine.power_off()
-            if pause is not None:
                 print(json.dumps({"events": len(seen), "pause": pause}), flush=True)
-        return status
 
 
 def main():
@@ -145,21 +126,7 @@ def main():
     parser.add_argument("--loops", type=int, default=2, help="busy loops for each processor (default: 2)")
     parser.add_argument("--to-the-end", action="store_true", help="go on after a failover")
     options = parser.parse_args()
-    program = os.path.realpath(os.environ.get("PGBASTION_BINARY", ""))
-    if not os.path.isfile(program):
-        sys.exit("noise: PGBASTION_BINARY names no program; `make program` builds it")
-    if os.geteuid() != 0:
-        sys.exit("noise: machines are made of namespaces: run it as root")
-    directory = tempfile.mkdtemp(prefix="pgbastion-noise-")
-    os.chmod(directory, 0o755)
-    copy = f"{directory}/pgbastion"
-    shutil.copyfile(program, copy)
-    os.chmod(copy, 0o755)
-    status = inside(lambda: Noise(options, directory, copy).go())
-    os.unlink(copy)
-    if status in (0, 130):
-        shutil.rmtree(directory)
-    return status
+    return in_lab("noise", lambda lab: Noise(options, lab).go())
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import select
 import socket
 import time
 
-from machines import run
+from Lab.commands import run
 
 LOSS, JITTER = 0.2, 0.1
 ANY_PROTOCOL, OUTGOING, SOL_PACKET, PACKET_VNET_HDR, HEADER = 3, 4, 263, 15, 10

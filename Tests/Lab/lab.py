@@ -124,6 +124,9 @@ class Lab:
         options += "".join(f" --set {shlex.quote(f'{key}={value}')}" for key, value in settings.items())
         machine.run(f"pgbastion config init {options}", stdin=join.read("/etc/pgbastion/api-token") if join else "")
         machine.operator_files |= {"/etc/pgbastion/pgbastion.yaml": None, "/etc/pgbastion/api-token": None}
+        self.leave_operator_files(machine)
+
+    def leave_operator_files(self, machine: Machine) -> None:
         for directory in ("/etc/pgbastion", "/var/lib/pgbastion", "/var/lib/postgresql"):
             machine.write(f"{directory}/notes.txt", f"notes on {machine.name}\n", owner="postgres", must_survive=True)
 

@@ -37,15 +37,15 @@ def discover(directory: Path) -> dict[str, Callable]:
     return tests
 
 
-def run_test(test: Callable, layers: list[Path], results: Path, verbose: bool = False) -> int:
+def run_test(test: Callable, layers: list[Path], results: Path, verbose: bool = False, timeout: int = 0) -> int:
     """Runs `test(lab)` in new namespaces, and returns an exit status. Only a failure leaves `results` behind. Once per process."""
 
     def time_out(*_):
-        raise SystemExit(f"the test did not end within {TEST_TIMEOUT} s")
+        raise SystemExit(f"the test did not end within {timeout} s")
 
     def body():
         signal.signal(signal.SIGALRM, time_out)
-        signal.alarm(TEST_TIMEOUT)
+        signal.alarm(timeout)
         try:
             with Lab(layers, results, verbose) as lab:
                 test(lab)
@@ -54,12 +54,32 @@ def run_test(test: Callable, layers: list[Path], results: Path, verbose: bool = 
             message = "".join(f"{Path(frame.filename).name}:{frame.lineno}: " for frame in frames) + f"{failure}\n"
             (results / "failure").write_text(message)
             diagnosis = results / "diagnosis"
-            print(f"{results.name}: {message}{diagnosis.read_text() if diagnosis.exists() else ''}logs: {results}")
+            print(f"{results.name}: {message}{diagnosis.read_text() if diagnosis.exists() else ''}logs: {results}", file=sys.stderr)
             return 1
+        except KeyboardInterrupt:
+            print(f"interrupted; logs: {results}", file=sys.stderr)
+            return 130
         shutil.rmtree(results)
         return 0
 
     return inside(body)
+
+
+def run_alone(name: str, test: Callable, make_image: Callable[[Path], list[Path]]) -> int:
+    """For programs with a single lab. `make_image` gets a directory to work in. Once per process."""
+    return _with_results(lambda results: run_test(test, make_image(results / "image"), results / name))
+
+
+def _with_results(body: Callable[[Path], int]) -> int:
+    if os.geteuid() != 0:
+        sys.exit("lab: machines are made of namespaces: run it as root")
+    sys.stdout.reconfigure(line_buffering=True)
+    os.umask(0o022)
+    results = Path(tempfile.mkdtemp(prefix="pgbastion-lab-"))
+    status = inside(lambda: body(results))
+    if status == 0:
+        shutil.rmtree(results)
+    return status
 
 
 def _run_all(tests: dict[str, Callable], options: argparse.Namespace, results: Path) -> int:
@@ -70,7 +90,7 @@ def _run_all(tests: dict[str, Callable], options: argparse.Namespace, results: P
             while waiting and len(running) < options.jobs:
                 name = waiting.pop(0)
                 if (process := os.fork()) == 0:
-                    os._exit(run_test(tests[name], layers, results / name, options.verbose))
+                    os._exit(run_test(tests[name], layers, results / name, options.verbose, TEST_TIMEOUT))
                 running[process] = name, time.monotonic()
             process, status = os.wait()
             name, since = running.pop(process)
@@ -107,10 +127,4 @@ def main(directory: Path) -> int:
         parser.error("--package must name a package; `make deb` builds one")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
-    sys.stdout.reconfigure(line_buffering=True)
-    os.umask(0o022)
-    results = Path(tempfile.mkdtemp(prefix="pgbastion-lab-"))
-    status = inside(lambda: _run_all(tests, options, results))
-    if status == 0:
-        shutil.rmtree(results)
-    return status
+    return _with_results(lambda results: _run_all(tests, options, results))

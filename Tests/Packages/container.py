@@ -16,8 +16,10 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
-from hosts import expect, wait
-from machines import inside, run
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from Lab import expect, wait
+from Lab.commands import run
+from Lab.namespaces import inside
 
 SOURCE = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 ADDRESS = "10.0.1.1"
@@ -29,7 +31,7 @@ class Images:
         self.command = ["unshare", "--mount", "buildah", "--root", f"{directory}/images", "--runroot", f"{directory}/run"]
 
     def __call__(self, *words, within=600):
-        return run(*self.command, *words, within=within).strip()
+        return run(*self.command, *words, timeout=within).strip()
 
     def build(self, package, base, directory):
         scratch = self("from", "--pull-never", "scratch")

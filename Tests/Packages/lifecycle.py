@@ -12,8 +12,10 @@ import shutil
 import sys
 
 sys.dont_write_bytecode = True
-from hosts import expect, wait, with_hosts
-from load import Client
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from Lab import expect, wait
+from Lab.clients import Client
+from Lab.runner import run_alone
 
 DATA = "/var/lib/postgresql/15/main"
 
@@ -25,8 +27,10 @@ class Writer(Client):
         super().__init__((host.address, 5432))
         self.acknowledged, self.sessions = 0, 0
 
-    def begun(self):
+    def connect(self):
+        session = super().connect()
         self.sessions += 1
+        return session
 
     def turn(self):
         self.session.query("INSERT INTO ledger VALUES (1)")
@@ -40,98 +44,106 @@ class Node:
     def say(self, text):
         print(f"{self.host.name}: {text}", flush=True)
 
+    def ask(self, command):
+        """The last line of what it answers, whether it succeeds or not."""
+        return (self.host.run(command, check=False).strip().splitlines() or [""])[-1]
+
     def processes(self):
-        return {what: self.host.process(what) for what in ("daemon", "guard", "server")}
+        return {
+            "daemon": self.ask("systemctl show --property=MainPID --value pgbastion"),
+            "guard": self.ask("pgrep --exact --full '/usr/bin/pgbastion guard .*'"),
+            "server": self.ask(f"head -n 1 {DATA}/postmaster.pid"),
+        }
 
     def advice(self):
         """The checks about upgrades that failed."""
-        answer = self.host.do("pgbastion doctor upgrade --quiet", check=False)
+        answer = self.host.run("pgbastion doctor upgrade --quiet", check=False)
         return {name for name in ("daemon_restarted", "server_restarted") if f"warning  upgrade.{name}" in answer}, answer
 
     def install(self, versions):
         first = versions[0]
         # The server comes in its older version, so that there is something to upgrade.
-        self.host.do(f"apt install --yes /root/{first} needrestart postgresql-15={self.older()}", 400)
-        expect(self.host.ask("pg_lsclusters --no-header") == "", "Debian made a cluster of its own")
-        expect(self.host.ask("pgrep postgres") == "" and self.host.ask("pgrep pgbastion") == "", "something was started by the packages")
-        expect(self.host.ask("systemctl is-enabled pgbastion") == "disabled", "the unit was enabled by the package")
-        expect("pgbastion" in self.host.do("id --name --groups postgres"), "postgres is not in group pgbastion")
+        self.host.run(f"apt install --yes /root/{first} needrestart postgresql-15={self.older()}", 400)
+        expect(self.ask("pg_lsclusters --no-header") == "", "Debian made a cluster of its own")
+        expect(self.ask("pgrep postgres") == "" and self.ask("pgrep pgbastion") == "", "something was started by the packages")
+        expect(self.ask("systemctl is-enabled pgbastion") == "disabled", "the unit was enabled by the package")
+        expect("pgbastion" in self.host.run("id --name --groups postgres"), "postgres is not in group pgbastion")
         self.say("installed; nothing was started")
 
     def version(self, package):
-        return self.host.ask(f"dpkg-query --show --showformat='${{Version}}' {package}")
+        return self.ask(f"dpkg-query --show --showformat='${{Version}}' {package}")
 
     def older(self):
-        return self.host.do("apt-cache madison postgresql-15 | awk '{ print $3 }'").split()[-1]
+        return self.host.run("apt-cache madison postgresql-15 | awk '{ print $3 }'").split()[-1]
 
     def begin(self):
-        self.host.do("pgbastion config init --bootstrap && systemctl enable --now pgbastion && pgbastion wait healthy --timeout 60s")
-        self.host.do(f"""runuser -u postgres -- sh -c '
+        self.host.run("pgbastion config init --bootstrap && systemctl enable --now pgbastion && pgbastion wait healthy --timeout 60s")
+        self.host.run(f"""runuser -u postgres -- sh -c '
             sed -i "1i host postgres chaos samehost trust" {DATA}/pg_hba.conf
             psql --port=5434 -c "SELECT pg_reload_conf()" -c "CREATE ROLE chaos LOGIN" -c "CREATE TABLE ledger (number int)" \\
                 -c "GRANT ALL ON ledger TO chaos"'""")
-        self.say(self.host.ask("pgbastion status"))
+        self.say(self.ask("pgbastion status"))
 
     def upgrades(self, versions, writer):
         before = self.processes()
         expect(all(before.values()) and "0" not in before.values(), f"not everything runs: {before}")
         began = writer.acknowledged
         # apt would take the newer server in the same run.
-        self.host.do("apt-mark hold postgresql-15")
-        told = self.host.do(f"apt install --yes /root/{versions[1]}", 300)
-        self.host.do("apt-mark unhold postgresql-15")
+        self.host.run("apt-mark hold postgresql-15")
+        told = self.host.run(f"apt install --yes /root/{versions[1]}", 300)
+        self.host.run("apt-mark unhold postgresql-15")
         expect("systemctl restart pgbastion" in told, f"the package does not say what is left to do:\n{told}")
         expect(self.processes() == before, f"after the upgrade of pgbastion: {self.processes()}, not {before}")
         expect(self.advice()[0] == {"daemon_restarted"}, f"doctor: {self.advice()}")
-        expect("built 2001-09-09" in self.host.do("pgbastion.backup version"), "the version before is not kept")
+        expect("built 2001-09-09" in self.host.run("pgbastion.backup version"), "the version before is not kept")
         self.say("pgbastion was upgraded; the daemon goes on, and doctor says that it is the old one")
 
         old = self.version("postgresql-15")
-        self.host.do("apt install --yes --only-upgrade postgresql-15 && apt install --yes --reinstall postgresql-15", 300)
+        self.host.run("apt install --yes --only-upgrade postgresql-15 && apt install --yes --reinstall postgresql-15", 300)
         new = self.version("postgresql-15")
-        self.host.do("needrestart -r a", 120)
+        self.host.run("needrestart -r a", 120)
         expect(self.processes() == before, f"after the upgrade of PostgreSQL: {self.processes()}, not {before}")
         expect(self.advice()[0] == {"daemon_restarted", "server_restarted"}, f"doctor: {self.advice()}")
         wait("another acknowledged row", 10, lambda: writer.acknowledged > began + 10)
         expect(writer.sessions == 1, f"the client had to connect {writer.sessions} times")
         self.say(f"PostgreSQL went from {old} to {new}, and needrestart ran; the server goes on, and doctor says that it is the old one")
 
-        refused = self.host.do("apt remove --yes pgbastion", check=False)
+        refused = self.host.run("apt remove --yes pgbastion", check=False)
         expect("systemctl disable --now pgbastion" in refused, f"a running node may lose its package:\n{refused}")
-        expect(self.processes() == before and self.host.ask("command -v pgbastion"), "the refused removal changed something")
+        expect(self.processes() == before and self.ask("command -v pgbastion"), "the refused removal changed something")
         self.say("a removal is refused while the daemon runs")
 
     def restarts(self):
         before = self.processes()
-        self.host.do("systemctl restart pgbastion && pgbastion wait healthy --timeout 60s")
+        self.host.run("systemctl restart pgbastion && pgbastion wait healthy --timeout 60s")
         after = self.processes()
         expect(after["daemon"] != before["daemon"] and after["server"] == before["server"], f"{after} after {before}")
         expect(self.advice()[0] == {"server_restarted"}, f"doctor: {self.advice()}")
-        self.host.do("pgbastion node restart node1 --yes && pgbastion wait healthy --timeout 60s")
+        self.host.run("pgbastion node restart node1 --yes && pgbastion wait healthy --timeout 60s")
         expect(self.process_changed(after) and not self.advice()[0], f"doctor: {self.advice()}")
         self.say("the operator restarted both; doctor has nothing more to say")
 
     def process_changed(self, before):
-        return self.host.process("server") != before["server"]
+        return self.processes()["server"] != before["server"]
 
     def removes(self):
-        self.host.do("systemctl disable --now pgbastion")
-        self.host.do("apt remove --yes pgbastion")
+        self.host.run("systemctl disable --now pgbastion")
+        self.host.run("apt remove --yes pgbastion")
         for gone in ("/usr/bin/pgbastion", "/usr/bin/pgbastion.backup", "/lib/systemd/system/pgbastion.service"):
-            expect(not os.path.lexists(self.host.tree + gone), f"{gone} is left after the removal")
-        expect(os.path.exists(self.host.tree + "/etc/pgbastion/pgbastion.yaml"), "the removal took the configuration")
-        told = self.host.do("apt purge --yes pgbastion")
+            expect(not os.path.lexists(self.host.path(gone)), f"{gone} is left after the removal")
+        expect(os.path.exists(self.host.path("/etc/pgbastion/pgbastion.yaml")), "the removal took the configuration")
+        told = self.host.run("apt purge --yes pgbastion")
         for left in ("/var/lib/pgbastion", "/var/lib/postgresql"):
             expect(f"left as it is: {left}" in told, f"the purge does not say that {left} stays:\n{told}")
-        expect(not os.path.exists(self.host.tree + "/etc/pgbastion"), "the purge left the configuration")
+        expect(not os.path.exists(self.host.path("/etc/pgbastion")), "the purge left the configuration")
         expect(os.path.exists(f"{self.host.tree}{DATA}/PG_VERSION"), "the purge took the data")
         expect(os.path.exists(f"{self.host.tree}/var/lib/pgbastion/raft"), "the purge took the state")
         self.say("removed and purged; state and data are there")
 
     def unpacks(self, tarball):
-        self.host.do(f"tar --extract --file=/root/{tarball} && ./{tarball.removesuffix('.tar.xz')}/install.sh")
-        expect("pgbastion " in self.host.do("pgbastion version"), "the tarball's program does not run")
-        expect(self.host.ask("systemctl show --property=LoadState --value pgbastion") == "loaded", "the tarball's unit is not found")
+        self.host.run(f"tar --extract --file=/root/{tarball} && ./{tarball.removesuffix('.tar.xz')}/install.sh")
+        expect("pgbastion " in self.host.run("pgbastion version"), "the tarball's program does not run")
+        expect(self.ask("systemctl show --property=LoadState --value pgbastion") == "loaded", "the tarball's unit is not found")
         self.say("installed from the tarball")
 
 
@@ -141,7 +153,6 @@ def test(packages, host):
     tarball, = [os.path.basename(path) for path in glob.glob(f"{packages}/pgbastion-*.tar.xz") if "debug" not in path]
     for file in files + [tarball]:
         shutil.copy(f"{packages}/{file}", f"{host.tree}/root/")
-    host.power_on()
     node = Node(host)
     node.install(files)
     node.begin()
@@ -162,4 +173,4 @@ if __name__ == "__main__":
     if len(sys.argv) != 3 or os.geteuid() != 0:
         raise SystemExit(__doc__)
     packages, root = map(os.path.abspath, sys.argv[1:])
-    sys.exit(with_hosts(1, root, lambda hosts: test(packages, hosts[0])))
+    sys.exit(run_alone("lifecycle", lambda lab: test(packages, lab.machine("node1")), lambda _: [root]))

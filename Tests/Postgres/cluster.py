@@ -11,8 +11,8 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "Chaos"))
-from wire import SQLError, Session, get
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from Lab.wire import SQLError, Session, get
 
 PORTS = 6
 # Above them the kernel gives ports to whoever asks for any.

@@ -23,7 +23,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import servers
 from cluster import Cluster, Failure, free_ports, wait
 from versions import become, place
-from wire import SQLError, Session
+from Lab.wire import SQLError, Session
 
 SWITCHOVERS, KILLS = int(os.environ.get("SWITCHOVERS", 3)), int(os.environ.get("KILLS", 1))
 
