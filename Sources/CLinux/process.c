@@ -106,6 +106,21 @@ int pgb_become_user(const char *name) {
     return setuid(user->pw_uid);
 }
 
+int pgb_suspend_root(const char *name) {
+    errno = ENOENT;
+    struct passwd *user = getpwnam(name);
+    if (user == NULL) return -1;
+    uid_t uid = user->pw_uid;
+    gid_t gid = user->pw_gid;
+    if (initgroups(name, gid) != 0 || setresgid(gid, gid, 0) != 0) return -1;
+    // Root stays in the saved id, which execve overwrites.
+    return setresuid(uid, uid, 0);
+}
+
+void pgb_resume_root(void) {
+    if (setresuid(0, 0, 0) != 0 || setresgid(0, 0, 0) != 0 || setgroups(0, NULL) != 0) abort();
+}
+
 int pgb_notify(const char *state) {
     const char *path = getenv("NOTIFY_SOCKET");
     if (path == NULL || (path[0] != '/' && path[0] != '@')) return 0;

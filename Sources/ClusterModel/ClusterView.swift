@@ -342,6 +342,8 @@ package struct JobProgress: Sendable, Codable, Hashable {
     package var method: String?
     /// Those that were tried before it, each with its reason.
     package var failedMethods: [String]?
+    /// Where a recent recovery of this node's data from a backup ended.
+    package var recovered: RecoveredPoint?
     package init() {}
 }
 

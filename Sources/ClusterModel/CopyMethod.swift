@@ -19,6 +19,7 @@ package struct CopyMethod: Sendable, Hashable {
     package static let usualLimit = Duration.seconds(24 * 3600)
     package static let baseBackup = CopyMethod(name: "basebackup", command: [])
     package var isBaseBackup: Bool { command.isEmpty }
+    package var mapsTablespaces: Bool { command.contains { $0.contains("{tablespace") } }
     /// Ends a list that is not to end with a base backup.
     package static let nothingElse = CopyMethod(name: "none", command: ["none"])
 
@@ -40,6 +41,8 @@ package struct CopyMethod: Sendable, Hashable {
         case targetType = "target_type"
         /// `OID=DIRECTORY`; an argument with it is repeated for each tablespace.
         case tablespace
+        /// `NAME:DIRECTORY`, quoted for the shell behind ssh; repeated likewise. Only Barman's commands get it.
+        case namedTablespace = "tablespace_by_name"
     }
 }
 
@@ -48,7 +51,7 @@ package struct CopyMethod: Sendable, Hashable {
 extension CopyMethod {
     /// A preset is nothing but these arguments and the `restore_command` that belongs to them.
     ///
-    /// - Parameter source: pgBackRest's stanza, WAL-G's configuration file, or Barman's machine as `USER@HOST`.
+    /// - Parameter source: pgBackRest's stanza, WAL-G's configuration file, or Barman's machine as `USER@HOST[/SERVER]`.
     /// - Returns: nil for an unknown name, and for Barman without its machine.
     package static func preset(_ name: String, source: String? = nil) -> CopyMethod? {
         switch name {
@@ -68,15 +71,17 @@ extension CopyMethod {
                 restoreCommand: (["wal-g wal-fetch %f \"%p\""] + file).joined(separator: " "))
         case "barman":
             guard let source else { return nil }
-            let parts = source.split(separator: "@", maxSplits: 1)
+            let login = String(source.prefix { $0 != "/" })
+            let server = source.split(separator: "/").dropFirst().first.map(String.init) ?? "{cluster}"
+            let parts = login.split(separator: "@", maxSplits: 1)
             let user = parts.count > 1 ? parts[0] : "barman"
             // ssh hands one text to a shell there, hence the quotes.
             return CopyMethod(
                 name: name,
                 command: [
-                    "ssh", "-o", "BatchMode=yes", source, "barman", "recover", "--remote-ssh-command", "'ssh {user}@{address}'",
-                    "{cluster}", "{backup|latest}", "'{data_dir}'",
-                ], restoreCommand: "barman-wal-restore -U \(user) \(parts.last ?? "") {cluster} %f \"%p\"")
+                    "ssh", "-o", "BatchMode=yes", login, "barman", "recover", "--remote-ssh-command", "'ssh {user}@{address}'",
+                    "--tablespace={tablespace_by_name}", server, "{backup|latest}", "'{data_dir}'",
+                ], restoreCommand: "barman-wal-restore -U \(user) \(parts.last ?? "") \(server) %f \"%p\"")
         default: return nil
         }
     }

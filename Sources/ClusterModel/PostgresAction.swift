@@ -3,6 +3,8 @@
 package enum PostgresAction: Sendable, Codable, Hashable {
     /// initdb with checksums into a temporary directory, fsync, rename (AG4).
     case initialize
+    /// Finish archive recovery of a restored data directory; an empty one is first filled by `postgresql.bootstrap.method`.
+    case recover(RecoveryRequest)
     /// Write `standby.signal` and the settings file, durably (AG14). The server is not running.
     case prepareStandby(ManagedSettings)
     /// The server ended under a lease this node still holds: remove `standby.signal`, write the settings file.
@@ -108,6 +110,7 @@ package enum PostgresOutcome: Sendable, Codable, Hashable {
     /// `stopReceiver`: where reception ended. The received position is durable.
     case stoppedReceiving(ReceivedPosition)
     case inspected(StoppedServer)
+    case recovered(RecoveredPoint)
     /// `carrySlots`: how each logical slot of the primary stands here.
     case carried([SlotCopy])
     case failed(BastionError)

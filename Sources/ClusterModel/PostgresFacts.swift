@@ -31,6 +31,12 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var needsArchive: Bool?
     /// `postgresql.clone.methods` says how WAL comes from the archive; nil: it does not.
     package var restoresWAL: Bool?
+    /// nil: the data directory needs no archive recovery.
+    package var pendingRecovery: PendingRecovery?
+    /// Where a recent recovery of these data from a backup ended.
+    package var recovered: RecoveredPoint?
+    /// `postgresql.bootstrap.method` is set; nil: it is not.
+    package var hasBootstrapMethod: Bool?
 
     package init(dataDirectory: DataDirectoryState, storage: StorageHealth = .healthy) {
         self.dataDirectory = dataDirectory

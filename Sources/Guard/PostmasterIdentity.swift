@@ -14,6 +14,8 @@ enum PostmasterIdentity {
         var pid: Int32
         var startedAt: Int64
         var port: Int
+        /// The daemon's server for archive recovery, which no client can reach.
+        var isRecoveryServer: Bool
 
         init?(dataDirectory: String) {
             guard let text = SmallFile.text(dataDirectory + "/postmaster.pid") else { return nil }
@@ -23,6 +25,7 @@ enum PostmasterIdentity {
             self.pid = pid
             startedAt = started
             self.port = port
+            isRecoveryServer = port == PendingRecovery.serverPort && lines.dropFirst(5).first?.isEmpty != false
         }
     }
 
@@ -60,7 +63,7 @@ enum PostmasterIdentity {
         let hasSignal = access(dataDirectory + "/standby.signal", F_OK) == 0
         let age = Int64(time(nil)) - started
         return StrangerServer(
-            pid: file.pid, mayBeWritable: mayBeWritable(control, hasStandbySignal: hasSignal, age: age),
+            pid: file.pid, mayBeWritable: !file.isRecoveryServer && mayBeWritable(control, hasStandbySignal: hasSignal, age: age),
             hasStandbySignal: hasSignal, systemIdentifier: control?.systemIdentifier)
     }
 

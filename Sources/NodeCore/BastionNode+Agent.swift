@@ -105,6 +105,7 @@ extension BastionNode {
         case .rewind(let source):
             log(.info, "agent.rewind", "demote: rewinding the data directory to follow \(source.node)", fields(source))
         case .initialize: log(.info, "agent.initialize", "initialising a new data directory")
+        case .recover: log(.info, "agent.recover", "recovering the data directory from a backup and the WAL archive")
         default: log(.debug, "agent.action", "action \(action.name)", ["action": action.name])
         }
     }

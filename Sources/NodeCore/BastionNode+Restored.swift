@@ -121,10 +121,13 @@ extension BastionNode {
             return .refusal("node.healthy", "a \(job) of the data directory of \"\(node)\" was interrupted", "accept another node")
         }
         let found = facts.server?.systemIdentifier ?? facts.systemIdentifier ?? report.stopped?.control.systemIdentifier
-        guard let found, found == state.systemIdentifier || state.systemIdentifier == nil else {
+        // That restore checks the system identifier itself.
+        let willBeRestored = facts.dataDirectory != .present && facts.hasBootstrapMethod == true
+        guard found.map({ $0 == state.systemIdentifier ?? $0 }) ?? willBeRestored else {
             let what = found.map { "has system identifier \($0)" } ?? "has no data that can be read"
             return .refusal(
-                "system_id_mismatch", "PostgreSQL on \"\(node)\" \(what), the cluster has \(state.systemIdentifier ?? 0)", nil)
+                "system_id_mismatch", "PostgreSQL on \"\(node)\" \(what), the cluster has \(state.systemIdentifier ?? 0)",
+                "restore a backup of this cluster there, or empty its data directory and set postgresql.bootstrap.method")
         }
         if let other = verifiedPrimaries.first(where: { $0 != node }) {
             return .refusal(
@@ -137,6 +140,11 @@ extension BastionNode {
     private func moreRecent(than node: NodeName, _ report: NodeReport) -> BastionError? {
         let mine = report.position
         for other in state.dataNodes.map(\.name) where other != node {
+            if fresh(other)?.facts?.pendingRecovery != nil {
+                return .refusal(
+                    "not_most_recent", "node \"\(other)\" has not finished archive recovery, and may have more recent data",
+                    "wait until `pgbastion status` shows its recovered position", overridable: true)
+            }
             guard let theirs = fresh(other)?.position, mine.map({ theirs > $0 }) ?? true else { continue }
             // Reports arrive at different times: what streams from a writable server has nothing that this server has not.
             guard !streams(other, from: report) else { continue }

@@ -241,7 +241,7 @@ package struct BastionNode: Sendable {
         case .effectFinished(let id, let outcome):
             guard let action = actions.removeValue(forKey: id) else { return }
             agent.finished(action, outcome, now: now)
-            noteFailure(action, outcome)
+            logOutcome(action, outcome)
         case .jobProgressed(let progress):
             for failed in agent.progressed(progress) { log(.warning, "agent.copy_method_failed", failed) }
         case .pledgePersisted(let ballot): pledgedBallot = max(pledgedBallot, ballot)
@@ -292,9 +292,11 @@ package struct BastionNode: Sendable {
         }
     }
 
-    private mutating func noteFailure(_ action: PostgresAction, _ outcome: PostgresOutcome) {
+    private mutating func logOutcome(_ action: PostgresAction, _ outcome: PostgresOutcome) {
+        if case .recovered(let point) = outcome { log(.info, "agent.recovered", point.summary) }
         guard case .failed(let error) = outcome else { return }
-        log(.warning, "agent.action_failed", error.message, ["action": action.name, "detail": error.detail ?? ""])
+        log(
+            .warning, "agent.action_failed", error.message, ["action": action.name, "detail": error.detail ?? "", "hint": error.hint ?? ""])
     }
 
     mutating func log(
@@ -333,6 +335,7 @@ extension PostgresAction {
     package var name: String {
         switch self {
         case .initialize: "initialize"
+        case .recover: "recover"
         case .prepareStandby: "prepare_standby"
         case .prepareInPlaceStart: "prepare_in_place_start"
         case .applySettings: "apply_settings"

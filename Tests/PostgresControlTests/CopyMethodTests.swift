@@ -107,6 +107,50 @@ struct CopyMethodTests {
         }
     }
 
+    @Test func `a restored directory is not started before it has all archived WAL, and a scratch restore stays in its directory`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1", "node-2") { nodes in
+                let (old, new) = (nodes[0], nodes[1])
+                let archive = Archive(old)
+                try await archive.bootstrap()
+                archive.makeBackup("-X", "none")
+                let second = archive.folder + "/wal/" + (try await archive.fill(segments: 3))[1]
+                #expect(TestProcess.run(["/bin/cp", "-a", archive.folder + "/backup", new.input.dataDirectory]) == 0)
+                #expect(await new.adapter.facts().pendingRecovery == .backupLabel)
+                let request = RecoveryRequest(restoreCommand: archive.restoreCommand, systemIdentifier: nil, allowsTarget: true)
+
+                try FileManager.default.moveItem(atPath: second, toPath: second + ".lost")
+                let gap = await new.adapter.perform(.recover(request))
+                #expect("\(gap)".contains("\(second.suffix(24)) is missing, but the archive has"), "\(gap)")
+                #expect(await new.adapter.perform(.prepareStandby(new.settings())) != .done)
+
+                try FileManager.default.moveItem(atPath: second + ".lost", toPath: second)
+                try await new.perform(.recover(request))
+                let point = try #require(await new.adapter.facts().recovered)
+                #expect(point.timeline == TimelineID(2) && point.lastCommitAt != nil)
+                try await new.perform(.prepareStandby(new.settings()))
+                try await new.start()
+                #expect(await Eventually.holds { new.server.query("SELECT count(*) FROM t") == "3" })
+
+                var restore = DataRestore(
+                    old.input, plan: RestorePlan(method: archive.method("own", "cp -a \(archive.folder)/backup/. \"$1\"")))
+                restore.fallbackRestoreCommand = archive.restoreCommand
+                let drill = try await restore.intoScratch(archive.folder + "/drill-1", query: "SELECT count(*) FROM t") { _ in }
+                #expect(drill.rows == [["3"]] && drill.point.lsn == point.lsn)
+
+                #expect(TestProcess.run(["/bin/mkdir", archive.folder + "/space"]) == 0)
+                #expect(old.server.query("CREATE TABLESPACE space LOCATION '\(archive.folder)/space'") != nil)
+                try await archive.fill(segments: 1)
+                var plan = RestorePlan(method: archive.method("own", "cp -a \(archive.folder)/backup/. \"$1\"", "{tablespace}"))
+                plan.method.restoreCommand = archive.restoreCommand
+                let refusal = await #expect(throws: BastionError.self) {
+                    try await DataRestore(old.input, plan: plan).intoScratch(archive.folder + "/drill-2", query: nil) { _ in }
+                }
+                #expect(refusal?.message.contains("its WAL creates a tablespace") == true)
+            }
+        }
+    }
+
     @Test func `the last segments of a primary that is lost for good reach the archive from the next one`() async {
         await #expect(processExitsWith: .success) {
             try await withNodes("node-1", "node-2") { nodes in

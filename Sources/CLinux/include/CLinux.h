@@ -111,6 +111,8 @@ int pgb_lock_memory(void);
 int pgb_become_realtime(int priority);  // SCHED_FIFO; children start with the normal scheduler
 int pgb_set_oom_score_adj(int value);
 int pgb_become_user(const char *name);  // initgroups, setgid, setuid
+int pgb_suspend_root(const char *name); // the same until pgb_resume_root; programs started meanwhile cannot regain root
+void pgb_resume_root(void);
 int pgb_set_parent_death_signal(int signal);
 // Like sd_notify(3): does nothing and returns 0 without NOTIFY_SOCKET; 1 when the message was sent.
 int pgb_notify(const char *state);

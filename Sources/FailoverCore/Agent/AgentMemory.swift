@@ -25,6 +25,8 @@ struct AgentMemory: Sendable {
     private(set) var rewindFailed = false
     private(set) var copies = CopyPause()
     private var restores = RestorePause()
+    /// A failed recovery has a delay of its own, which must not hold up `node reinit`.
+    private var failedRecovery: (request: RecoveryRequest, retryAt: ClockStamp)?
     var state = "starting"
     var promoted: PromotionReport?
     var failedToken: FencingToken?
@@ -56,6 +58,8 @@ struct AgentMemory: Sendable {
     /// The clone or rewind of `runningDirective` was begun.
     var reinitialized = false
     var progress = JobProgress()
+    /// Why the last restore or recovery failed; shown during the next attempt too.
+    private(set) var restoreError: String?
     var notStreamingSince: ClockStamp?
     var watch = FollowWatch()
     var cascade = CascadeWatch()
@@ -75,6 +79,12 @@ struct AgentMemory: Sendable {
         return true
     }
     private var lookedAt: ClockStamp?
+
+    var isRecovering: Bool { if case .recover = job { true } else { false } }
+
+    func mayRecover(_ request: RecoveryRequest, _ now: ClockStamp) -> Bool {
+        failedRecovery.map { $0.request != request || now.raw >= $0.retryAt.raw } ?? true
+    }
 
     mutating func observe(_ c: AgentContext) {
         let runs = c.guardStatus?.postmasterPID != nil
@@ -133,9 +143,14 @@ struct AgentMemory: Sendable {
         }
         if case .failed(let error) = outcome {
             watch.note(error)
+            if changesData(action) { restoreError = progress.kind == "restore" ? error.description : nil }
             if case .inspectStopped = action, error.code == .corrupt { watch.cannotRead(error, now) }
             if AgentMemory.delaysOthers(action) {
                 retryAt = now.advanced(by: action == .initialize ? restores.pause(after: progress) : .milliseconds(500))
+            }
+            if case .recover(let request) = action {
+                // Recovery in place resumes cheaply; a method fetches the whole backup again.
+                failedRecovery = (request, now.advanced(by: progress.method == nil ? .seconds(10) : restores.pause(after: progress)))
             }
             if case .carrySlots = action { slots.looked(nil, now: now) }
             if case .clone(let source, _, _) = action { copies.failed(source, now) }
@@ -162,11 +177,12 @@ struct AgentMemory: Sendable {
                 slots.isCopied = false
             }
             if case .prepareInPlaceStart = action { preparedStart = .inPlace }
-        case (.clone, _), (.rewind, _), (.initialize, _), (.quarantine, _):
+        case (.clone, _), (.rewind, _), (.initialize, _), (.recover, _), (.quarantine, _):
             stopped = nil
             applied = nil
             preparedStart = nil
             rewindFailed = false
+            restoreError = nil
             completedJobDiverged = false
             copies = CopyPause()
         case (.checkpoint, _):
@@ -208,7 +224,7 @@ struct AgentMemory: Sendable {
     /// D48: what was known of the files says nothing any more, also when the job fails.
     private func changesData(_ action: PostgresAction) -> Bool {
         switch action {
-        case .clone, .rewind, .initialize, .quarantine: true
+        case .clone, .rewind, .initialize, .recover, .quarantine: true
         default: false
         }
     }

@@ -73,7 +73,7 @@ struct FollowWatch: Sendable {
     }
 
     mutating func note(_ error: BastionError) {
-        failure = error.message + (error.detail.map { ": \($0)" } ?? "")
+        failure = error.message + (error.detail.map { ": \($0)" } ?? "") + (error.hint.map { "; hint: \($0)" } ?? "")
     }
 
     // MARK: A start without progress

@@ -34,9 +34,7 @@ extension NodeAgent {
 
     /// One line for status and `doctor`; nil when nothing is in the way, or not for long.
     func obstacle(_ c: AgentContext) -> String? {
-        if c.state.lastToken == .never, memory.progress.kind == "restore", memory.progress.phase == "failed" {
-            return memory.progress.error
-        }
+        if let error = memory.restoreError, c.facts?.dataDirectory != .present || c.facts?.pendingRecovery != nil { return error }
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
         if c.holdsLease { return delayedCommits(c) }
         guard let since = memory.watch.since, c.now.since(since) >= FollowWatch.patience, memory.job == nil else { return nil }

@@ -69,7 +69,7 @@ extension NodeAgent {
     /// Adopted on timeline 1, which has no history (AG5).
     private func isFirstTimeline(_ server: ServerFacts) -> Bool { server.timeline.rawValue == 1 }
 
-    private mutating func fail(_ token: FencingToken, _ reason: String) -> [AgentStep] {
+    mutating func fail(_ token: FencingToken, _ reason: String) -> [AgentStep] {
         memory.failedToken = token
         memory.failure = reason
         return [.order(.fence(token: token, reason: reason))]

@@ -196,7 +196,7 @@ extension NodeAgent {
         if c.guardStatus?.postmasterPID != nil { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
         guard c.isStopped, memory.retryAt == nil else { return [] }
         var byRewind = false
-        if directive.type == .rewind, c.facts?.dataDirectory == .present {
+        if directive.type == .rewind, c.facts?.dataDirectory == .present, c.facts?.pendingRecovery == nil {
             guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
             byRewind = origin.timeline.map { stopped.end.timeline != $0 } ?? false
             if byRewind, let primary = c.state.primary {

@@ -16,6 +16,7 @@ package struct NodeAgent: Sendable {
         var steps = obeyOrders(c)
         if memory.mustLookAgain(c) { steps.append(.order(.status)) }
         if let fence = fenceStranger(c) { return steps + [fence] }
+        if let recovery = recoverFirst(c) { return steps + recovery }
         if let strange = handleStranger(c) { return steps + strange }
         if let waiting = awaitAcceptance(c) { return steps + waiting }
         steps += pledgeSteps(c)
@@ -26,6 +27,22 @@ package struct NodeAgent: Sendable {
         if memory.isStarting(c) { return steps + [.watchClosely] }
         steps += convergence(c)
         return steps
+    }
+
+    /// Restored data are not inspected, pledged, started or promoted before their archive recovery is complete. nil: there are none.
+    private mutating func recoverFirst(_ c: AgentContext) -> [AgentStep]? {
+        if memory.isRecovering { return giveUpIfEnded(c) ?? [] }
+        guard let request = RecoveryRule.request(c), memory.job == nil, memory.pledgeJob == nil, !memory.isStarting(c) else { return nil }
+        // A server that an operator started is handled like any other.
+        guard c.guardStatus?.stranger == nil || c.facts?.pendingRecovery == .running else { return nil }
+        if let steps = giveUpIfEnded(c) ?? reinitialize(c) { return steps }
+        // AG12: during maintenance the operator's restore may still be running.
+        guard c.state.paused == nil || c.state.barrier != nil else { return [] }
+        if c.isAppointed, !c.isFencedForPrimary, let token = c.state.primary?.token {
+            return fail(token, "SE1: its data directory was restored from a backup")
+        }
+        guard c.isStopped || c.facts?.pendingRecovery == .running, memory.mayRecover(request, c.now) else { return [] }
+        return [.act(.recover(request))]
     }
 
     /// AG2, D60: data of another cluster are neither started nor replaced.
@@ -134,7 +151,7 @@ package struct NodeAgent: Sendable {
         r.guardStatus = c.guardStatus
         r.facts = c.facts
         if c.guardStatus?.postmasterPID == nil { r.facts?.server = nil }
-        r.stopped = c.isStopped ? memory.stopped : nil
+        r.stopped = c.isStopped && RecoveryRule.request(c) == nil ? memory.stopped : nil
         r.agentState = displayState(c)
         r.pledgedBallot = c.pledgedBallot
         r.promoted = memory.promoted
@@ -146,6 +163,7 @@ package struct NodeAgent: Sendable {
         r.outages = memory.outages.isEmpty ? nil : memory.outages
         r.runningDirective = memory.runningDirective
         r.job = memory.progress
+        r.job.recovered = c.facts?.recovered
         r.unfitToLead = c.unfitToLead
         r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? r.unfitToLead
         r.upstreamEnd = c.state.isStandby ? memory.upstreamEnd : nil
@@ -166,7 +184,7 @@ package struct NodeAgent: Sendable {
         if let job = memory.job {
             if case .clone = job { return "cloning" }
             if case .rewind = job { return "rewinding" }
-            if job == .initialize, memory.progress.kind == "restore" { return "cloning" }
+            if memory.isRecovering || (job == .initialize && memory.progress.kind == "restore") { return "cloning" }
         }
         guard let status = c.guardStatus else { return "failed" }
         if status.state == .fencing || (status.state == .fenced && status.postmasterPID == nil) { return "fenced" }

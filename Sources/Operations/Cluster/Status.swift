@@ -59,6 +59,29 @@ package struct StatusOutput: OperationOutput {
         package var id: String
         package var ageSeconds: Double
     }
+    /// A restore from a data backup that is running, or ended recently.
+    package struct Recovery: Codable, Sendable {
+        package var node: NodeName
+        /// `copying`, `recovering` or `complete`.
+        package var phase: String
+        @Nullable package var lsn: LSN?
+        @Nullable package var timeline: TimelineID?
+        @Nullable package var lastCommitAt: String?
+        package var summary: String
+
+        init?(node: NodeName, job: JobProgress) {
+            let isRunning = job.kind == "restore" && ["copying", "recovering"].contains(job.phase)
+            guard isRunning || job.recovered != nil else { return nil }
+            let point = isRunning ? nil : job.recovered
+            let progress = job.phase == "copying" ? job.bytesCopied.map { "\(SizeValue(bytes: $0))" } : job.recentOutput?.last
+            self.node = node
+            phase = isRunning ? job.phase : "complete"
+            summary = point?.summary ?? "is \(job.phase) a backup" + (progress.map { ": \(VisibleText.line($0))" } ?? "")
+            lsn = point?.lsn
+            timeline = point?.timeline
+            lastCommitAt = point?.lastCommitAt
+        }
+    }
     package struct Synchronous: Codable, Sendable {
         package var mode: String
         package var degraded: Bool
@@ -79,6 +102,8 @@ package struct StatusOutput: OperationOutput {
     @Nullable package var planned: [PlanRow]? = nil
     /// The newest good backup of the cluster's state; null when none is known.
     @Nullable package var backup: Backup?
+    /// null when no node was recently restored from a data backup.
+    @Nullable package var recoveries: [Recovery]? = nil
     package var splitBrain: Bool
     /// Whether this cluster follows another one.
     package var standby: StateDocument.Standby
@@ -114,6 +139,8 @@ package struct StatusOutput: OperationOutput {
         planned = open.isEmpty ? nil : open
         let standing = BackupStanding(view)
         backup = standing.last.flatMap { record in standing.age(record).map { Backup(id: record.id, ageSeconds: $0) } }
+        let restored = view.nodes.compactMap { Recovery(node: $0.name, job: $0.job) }
+        recoveries = restored.isEmpty ? nil : restored
         splitBrain = view.splitBrain
         standby = StateDocument.Standby(view)
         standbyOf = view.standby?.upstream.address
@@ -177,6 +204,7 @@ extension StatusOutput {
         if let operation { lines.append(operation.progressLine) }
         lines += (planned ?? []).map(\.statusLine)
         lines.append(table)
+        lines += (recoveries ?? []).map { "\($0.node) \($0.summary)" }
         // What keeps a single server from running or following, in its own words.
         lines += findings.filter { finding in nodes.contains { finding.hasPrefix($0.name + ": ") } }
         lines += (hints ?? []).flatMap(\.lines)

@@ -15,6 +15,8 @@ struct CloneJob: Sendable {
     var id: String
     var target: String
     var disks: [Disk] = []
+    /// The operator allowed deleting the old data before the copy if the disk has no room for both.
+    var mayDeleteOldData: Bool = false
 
     func disk(_ place: OutsidePlace, sourcePath: String?) -> Disk {
         Disk(place: place, copy: place.aside("clone-" + id), sourcePath: sourcePath)

@@ -7,7 +7,7 @@ import Synchronization
 /// Everything that can block runs on queues of its own; `facts()` keeps its deadline whatever the disk or the server do.
 package final class PostgresServer: Sendable {
     private let input: PostgresSettingsInput
-    private let worker: ServerWorker
+    let worker: ServerWorker
     private let keeper: QuarantineKeeper
     private let reader: FactsReader
     private let probe: StorageProbe
@@ -89,6 +89,11 @@ package final class PostgresServer: Sendable {
         try await worker.learnRunning()
         return RunningServer(
             processID: pid, program: input.program("postgres"), dataDirectory: input.dataDirectory, port: input.port)
+    }
+
+    /// The end of the WAL in the data directory, whether or not the server runs. Changes nothing.
+    package func endOfWAL() async throws(BastionError) -> WALPosition {
+        try await worker.endOfWAL(try await ControlData(directory: input.dataDirectory, input: input))
     }
 
     /// From the next check on.

@@ -22,6 +22,7 @@ actor ServerLook {
 
     func complete(_ facts: inout PostgresFacts) async {
         facts.unarchivedWAL = unarchived()
+        RestoredData(input: input).complete(&facts)
         if input.methodRestoreCommand != nil { facts.restoresWAL = true }
         guard let server = facts.server else {
             facts.startup = facts.dataDirectory == .present ? ServerProcesses.startup(input.dataDirectory) : nil

@@ -85,7 +85,8 @@ extension ServerWorker {
             guard let segment = WALSegment(name: name, segmentBytes: bytes) else { return false }
             return segment.timeline == parent.timeline && segment.number < parent.switchPoint.rawValue / bytes
         }
-        let reserved = names.filter { TimelineHistoryFile.timeline(ofFile: $0).map { $0 > parent.timeline && $0 < own } ?? false }
+        // The parent too: a point-in-time recovery began it without archiving.
+        let reserved = names.filter { TimelineHistoryFile.timeline(ofFile: $0).map { $0 >= parent.timeline && $0 < own } ?? false }
         var missing = Array(segments[(try await firstMissing(of: segments, shell))...])
         for name in reserved where try await shell.look(for: name, like: input.walDirectory + "/" + name) == .nothing {
             missing.append(name)

@@ -15,6 +15,7 @@ extension ServerWorker {
         try marker.write(input.markerFile)
         try identity.write(input.dataIDFile)
         var job = CloneJob(source: source, slot: slot, id: marker.id, target: place.aside("clone-" + marker.id))
+        job.mayDeleteOldData = keepOldSeconds == 0
         try DurableFiles.makeDirectory(DurableFiles.parent(of: job.target), mode: 0o755)
         try store.writePassfiles(forReceiver: false)
         if source.isOutside { try await prepareOutside(source, slot) }
@@ -22,6 +23,7 @@ extension ServerWorker {
         let method = try await copy(job, place, methods, reporter)
         try await makeStandby(of: job.target)
         try replaceDataDirectory(with: job, place, keepingOld: keepOldSeconds)
+        try DurableFiles.remove(input.recoveredPointFile)
         marker.isComplete = true
         marker.method = method.isBaseBackup ? nil : method.name
         try marker.write(input.markerFile)
@@ -53,7 +55,14 @@ extension ServerWorker {
         } catch {
             try job.removeCopy()
             // Only in place: what is replaced anyway is kept while there is room for both.
-            guard let needed = watcher.shortage, place.isFixed, try place.makeRoom(needed) else { throw error }
+            guard let needed = watcher.shortage, place.isFixed else { throw error }
+            guard job.mayDeleteOldData else {
+                throw BastionError(
+                    error.code, error.message, detail: error.detail,
+                    hint: "enlarge the disk, or delete the old data first with `pgbastion node reinit \(input.nodeName) --keep-old 0`")
+            }
+            guard try place.makeRoom(needed) else { throw error }
+            reporter.gaveUp(method.name, BastionError(error.code, "deleted old data in \"\(place.path)\" to make room (--keep-old 0)"))
         }
         do {
             try await make(job, method, CloneWatcher(job, reporter: reporter), reporter)
@@ -116,7 +125,7 @@ extension ServerWorker {
     /// Of the data directory, or of the newest one that was moved aside when there is none.
     private func knownPlaces(_ place: DataPlace) throws(BastionError) -> [OutsidePlace] {
         let present = try OutsidePlace.all(of: place.path)
-        guard DataDirectory.state(place.path) != .present, let old = try place.all("quarantine-").last else { return present }
+        guard DataDirectory.state(place.path) != .present, let old = try place.quarantined().last else { return present }
         try vacateDisks(of: old)
         return try present + OutsidePlace.all(of: old).filter { known in !present.contains { $0.name == known.name } }
     }
@@ -167,7 +176,7 @@ extension ServerWorker {
     /// the node once it is the primary.
     func writeFirstRules(_ path: String) throws(BastionError) {
         guard input.managesHBA, let text = try DurableFiles.read(path) else { return }
-        try DurableFiles.write(text + "local all all peer\nhost all all all scram-sha-256\n", to: path)
+        try DurableFiles.write(text + LocalConfiguration.firstRules, to: path)
     }
 
     private func replaceDataDirectory(
@@ -183,9 +192,7 @@ extension ServerWorker {
 
     /// What an interrupted clone of ours left; it never held the node's data.
     func removeOldAttempts(_ place: DataPlace) throws(BastionError) {
-        for kind in ["clone-", "init", "made"] {
-            for path in try place.all(kind) { try DurableFiles.removeTree(path) }
-        }
+        for path in try place.unfinishedCopies() { try DurableFiles.removeTree(path) }
         for disk in try knownPlaces(place) {
             for name in try DurableFiles.list(disk.path) ?? [] where name.hasPrefix(DataPlace.inner + "clone-") {
                 try DurableFiles.removeTree(disk.path + "/" + name)

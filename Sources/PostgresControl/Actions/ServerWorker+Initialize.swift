@@ -3,47 +3,44 @@ import ClusterModel
 extension ServerWorker {
     /// AG4: initdb, or a backup (`postgresql.bootstrap`), into a directory beside the final one, which then gets its name at once. A data
     /// directory that is there already is kept.
-    func initialize(_ reporter: JobReporter) async throws(BastionError) {
+    func initialize(_ reporter: JobReporter) async throws(BastionError) -> PostgresOutcome {
         switch DataDirectory.state(input.dataDirectory) {
         case .present:
             guard DataDirectory.version(input.dataDirectory) != nil else {
                 throw BastionError(
                     .preconditionFailed, "cannot initialise \"\(input.dataDirectory)\": it holds other files")
             }
-            return
+            return .done
         case .missing, .empty: break
         }
-        let place = DataPlace(input.dataDirectory)
-        try place.requireRights()
-        let made = place.path + "/" + DataPlace.madeName
-        // Interrupted on the last step: what is there is complete.
-        if DurableFiles.exists(made) { return try place.settle(made) }
-        let temporary = place.aside("init")
-        try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
-        try DurableFiles.removeTree(temporary)
-        try DurableFiles.makeDirectory(DurableFiles.parent(of: temporary), mode: 0o755)
-        let disk = try OutsidePlace.all(of: place.path).first
-        if let disk { try DurableFiles.removeTree(disk.aside("init")) }
         if let plan = input.restorePlan {
-            try await restore(plan, into: temporary, disk, reporter)
-        } else {
-            try await makeNew(temporary, disk)
+            var restore = DataRestore(input, plan: plan)
+            restore.keepsArchiving = false
+            return .recovered(try await restore.intoDataDirectory(reporter: reporter))
         }
-        // Drawn before the directory is there; whoever sees the directory first binds the id to it.
-        try DataIdentity.drawn().write(input.dataIDFile)
-        if let disk { try disk.settle(disk.aside("init"), of: temporary) }
-        guard place.isFixed else { return try place.settle(temporary) }
-        try DurableFiles.move(temporary, to: made)
-        try place.settle(made)
+        guard let staged = try StagedDirectory(input) else { return .done }
+        try await makeNew(staged.path, walDirectory: staged.walDirectory)
+        try staged.putInPlace()
+        return .done
     }
 
-    private func makeNew(_ temporary: String, _ disk: OutsidePlace?) async throws(BastionError) {
+    func recover(_ request: RecoveryRequest, _ reporter: JobReporter) async throws(BastionError) -> PostgresOutcome {
+        guard DataDirectory.state(input.dataDirectory) != .present, request.allowsTarget, let plan = input.restorePlan else {
+            return try await RestoredData(input: input).recover(request, reporter: reporter).map { .recovered($0) } ?? .done
+        }
+        var restore = DataRestore(input, plan: plan)
+        restore.expectedSystemIdentifier = request.systemIdentifier
+        restore.fallbackRestoreCommand = request.restoreCommand
+        return .recovered(try await restore.intoDataDirectory(reporter: reporter))
+    }
+
+    private func makeNew(_ temporary: String, walDirectory: String?) async throws(BastionError) {
         let result = try await programs.run(
             "initdb",
             [
                 "-D", temporary, "-U", input.superuser, "--data-checksums", "--auth-local=peer",
                 "--auth-host=scram-sha-256", "--encoding=UTF8", "--locale=\(input.locale)",
-            ] + (disk.map { ["--waldir=" + $0.aside("init")] } ?? []), within: .seconds(300))
+            ] + (walDirectory.map { ["--waldir=" + $0] } ?? []), within: .seconds(300))
         guard result.succeeded else { throw result.error("could not initialise \"\(input.dataDirectory)\"") }
         let major = DataDirectory.version(temporary)?.major ?? 0
         let layout = ConfigurationLayout(input, major: major, copy: temporary)

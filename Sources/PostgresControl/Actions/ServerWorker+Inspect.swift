@@ -20,7 +20,7 @@ extension ServerWorker {
         return stopped
     }
 
-    private func endOfWAL(_ control: ControlData) async throws(BastionError) -> WALPosition {
+    func endOfWAL(_ control: ControlData) async throws(BastionError) -> WALPosition {
         let file = control.file
         let lookup = try TimelineLookup(directory: input.walDirectory, segmentBytes: control.segmentBytes)
         let reader = WALEnd(programs: programs, walDirectory: input.walDirectory, segmentBytes: control.segmentBytes, lookup: lookup)

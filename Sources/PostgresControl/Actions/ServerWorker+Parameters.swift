@@ -75,7 +75,8 @@ extension ServerWorker {
         var command = PostmasterCommand(
             input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(adopted, walLevel: own),
             hasLogicalSlots: try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true })
-        for (name, value) in try ServerEnvironment.read(besides: layout.configFile).sorted(by: { $0.key < $1.key }) {
+        let variables = ServerEnvironment.inherited().merging(try ServerEnvironment.read(input, major: try version().major)) { $1 }
+        for (name, value) in variables.sorted(by: { $0.key < $1.key }) {
             command.environment.removeAll { $0.hasPrefix(name + "=") }
             command.environment.append("\(name)=\(value)")
         }

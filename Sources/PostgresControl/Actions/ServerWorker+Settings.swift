@@ -4,6 +4,7 @@ extension ServerWorker {
     /// AG14: the server is stopped; its next start is as a standby.
     func prepareStandby(_ settings: ManagedSettings) async throws(BastionError) {
         try requireStopped()
+        try requireRecovered()
         if let upstream = settings.upstream {
             try await sortFormerSlots(keepsCopies: settings.carriesSlots == true && !upstream.isOutside)
         }
@@ -12,14 +13,13 @@ extension ServerWorker {
         try await writeWhileStopped(settings)
         try await learnSizesOnce(layout)
         try DurableFiles.update("", at: input.standbySignal)
-        try DurableFiles.remove(input.dataDirectory + "/recovery.signal")
         try DurableFiles.flushDirectory(input.dataDirectory)
     }
 
     /// The only start without `standby.signal`: the crashed primary under the lease it still holds.
     func prepareInPlaceStart(_ settings: ManagedSettings) async throws(BastionError) {
+        try requireRecovered()
         try await writeWhileStopped(settings)
-        try DurableFiles.remove(input.dataDirectory + "/recovery.signal")
         try DurableFiles.remove(input.standbySignal)
     }
 
@@ -44,6 +44,12 @@ extension ServerWorker {
 
     // MARK: - Parts
 
+    /// Safety: the agent's facts may be older than a restore, and our settings would replace those of the restore.
+    private func requireRecovered() throws(BastionError) {
+        guard DurableFiles.exists(input.dataDirectory + "/recovery.signal") else { return }
+        throw BastionError(.preconditionFailed, "could not start \"\(input.dataDirectory)\": its archive recovery is not finished")
+    }
+
     private func writeWhileStopped(_ settings: ManagedSettings) async throws(BastionError) {
         try requireStopped()
         shownNames = nil
@@ -58,8 +64,7 @@ extension ServerWorker {
     }
 
     private func removeOverrides(_ file: SettingsFile) throws(BastionError) {
-        guard let text = try DurableFiles.read(autoFile) else { return }
-        try DurableFiles.update(AutoConfiguration.removing(Set(file.settings.keys), from: text), at: autoFile)
+        try AutoConfiguration.delete(Set(file.settings.keys), in: input.dataDirectory)
     }
 
     private var autoFile: String { input.dataDirectory + "/postgresql.auto.conf" }

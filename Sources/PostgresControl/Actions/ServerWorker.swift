@@ -68,9 +68,11 @@ actor ServerWorker {
         _ action: PostgresAction, _ progress: @escaping @Sendable (JobReport) -> Void
     ) async throws(BastionError) -> PostgresOutcome {
         switch action {
-        case .initialize where input.restorePlan == nil: try await initialize(JobReporter(kind: "none") { _ in })
+        case .initialize where input.restorePlan == nil: return try await initialize(JobReporter(kind: "none") { _ in })
         case .initialize:
-            try await reporting("restore", progress) { reporter throws(BastionError) in try await self.initialize(reporter) }
+            return try await reporting("restore", progress) { reporter throws(BastionError) in try await self.initialize(reporter) }
+        case .recover(let request):
+            return try await reporting("restore", progress) { reporter throws(BastionError) in try await self.recover(request, reporter) }
         case .prepareStandby(let settings):
             try await prepareStandby(settings)
             try dropReservations()
@@ -114,18 +116,19 @@ actor ServerWorker {
         return .done
     }
 
-    private func reporting(
+    private func reporting<Value>(
         _ kind: String, _ progress: @escaping @Sendable (JobReport) -> Void,
-        _ job: (JobReporter) async throws(BastionError) -> Void
-    ) async throws(BastionError) {
+        _ job: (JobReporter) async throws(BastionError) -> Value
+    ) async throws(BastionError) -> Value {
         let reporter = JobReporter(kind: kind, progress)
         do {
-            try await job(reporter)
+            let value = try await job(reporter)
+            reporter.complete()
+            return value
         } catch {
             reporter.fail(error)
             throw error
         }
-        reporter.complete()
     }
 
     // MARK: - What several actions need
@@ -215,7 +218,7 @@ extension PostgresAction {
     /// AG15: nothing else is begun while one of these runs.
     var isLongJob: Bool {
         switch self {
-        case .initialize, .clone, .rewind: true
+        case .initialize, .recover, .clone, .rewind: true
         default: false
         }
     }

@@ -38,6 +38,9 @@ enum DataDirectory {
     /// The port in `postmaster.pid` (line 4).
     static func port(_ path: String) -> Int? { pidFileLine(3, path).flatMap { Int($0) } }
 
+    /// By the status in `postmaster.pid` (line 8), as `pg_ctl` decides it.
+    static func acceptsConnections(_ path: String) -> Bool { pidFileLine(7, path) == "ready" && hasPostmaster(path) }
+
     private static func pidFileLine(_ number: Int, _ path: String) -> String? {
         do {
             let lines = try DurableFiles.read(path + "/postmaster.pid")?.split(separator: "\n", omittingEmptySubsequences: false)

@@ -15,6 +15,8 @@ struct DataPlace: Sendable {
     static let inner = "pgsql_tmp.pgbastion-"
     /// A new server's directory that is complete; only a fixed place has one, and only for a moment.
     static let madeName = inner + "made"
+    /// A new data directory while it is built; no operator would choose this name.
+    static let stagingName: String = "pgbastion-init"
 
     init(_ configured: String) {
         path = DurableFiles.resolved(configured)
@@ -26,11 +28,23 @@ struct DataPlace: Sendable {
     /// The path of something that belongs to this directory, for example `clone-0a1b2c3d`.
     func aside(_ name: String) -> String { isFixed ? path + "/" + DataPlace.inner + name : path + "." + name }
 
-    /// What `aside` named so far and still exists: paths whose names begin with `kind`, oldest first.
-    func all(_ kind: String) throws(BastionError) -> [String] {
+    /// Replaced data directories, oldest first.
+    func quarantined() throws(BastionError) -> [String] { try all("quarantine-", followedBy: /\d{8}T\d{6}Z(?:-\d+)?/) }
+
+    /// What an interrupted clone, restore or initdb left.
+    func unfinishedCopies() throws(BastionError) -> [String] {
+        let staged = [aside(DataPlace.stagingName), path + "/" + DataPlace.madeName].filter(DurableFiles.exists)
+        return try staged + all("clone-", followedBy: /[0-9a-f]{8}/)
+    }
+
+    /// Safety: only exact names count, since an operator's own directories may lie beside the data directory.
+    private func all(_ kind: String, followedBy suffix: Regex<Substring>) throws(BastionError) -> [String] {
         let (directory, prefix) =
             isFixed ? (path, DataPlace.inner + kind) : (DurableFiles.parent(of: path), DurableFiles.name(of: path) + "." + kind)
-        return (try DurableFiles.list(directory) ?? []).filter { $0.hasPrefix(prefix) }.map { directory + "/" + $0 }
+        return (try DurableFiles.list(directory) ?? []).filter {
+            $0.hasPrefix(prefix) && $0.dropFirst(prefix.count).wholeMatch(of: suffix) != nil
+        }
+        .map { directory + "/" + $0 }
     }
 
     /// `quarantine-20260102T030405Z` of a path that `aside` made.

@@ -37,7 +37,7 @@ enum LeftoverPrograms {
     }
 
     private static func belongs(_ word: String, _ dataDirectory: String) -> Bool {
-        word == dataDirectory || word.hasPrefix(dataDirectory + ".clone-") || word == dataDirectory + ".init"
+        word == dataDirectory || word.hasPrefix(dataDirectory + ".clone-") || word == dataDirectory + "." + DataPlace.stagingName
             || word.hasPrefix(dataDirectory + "/" + DataPlace.inner)
     }
 

@@ -31,14 +31,14 @@ actor QuarantineKeeper {
         let place = DataPlace(dataDirectory)
         let disks = try OutsidePlace.all(of: place.path)
         var removed: [String] = []
-        for path in try place.all("quarantine-") {
+        for path in try place.quarantined() {
             let isShort = ([DurableFiles.parent(of: path)] + disks.map(\.path)).contains { isDiskShort($0, freePercent) }
             guard try isOver(path, days) || isShort else { continue }
             try removeFormerDisks(of: path, inUse: disks)
             try DurableFiles.removeTree(path)
             removed.append(path)
         }
-        let kept = Set(try place.all("quarantine-").map(DataPlace.label))
+        let kept = Set(try place.quarantined().map(DataPlace.label))
         for disk in disks { try disk.prune(keeping: kept) }
         return removed
     }

@@ -1,6 +1,7 @@
 import ClusterModel
 import Glibc
 import Subprocess
+import SystemPackage
 
 /// How a program ended: its status and the last lines it wrote.
 struct ProgramResult: Sendable {
@@ -27,11 +28,15 @@ struct ProgramResult: Sendable {
 struct ProgramRunner: Sendable {
     /// Limit: lines kept of one program; older ones are dropped.
     static let keptLines = 400
+    /// Limit: `pgbackrest info` prints all backups as one line.
+    private static let longestLine: Int = 16 << 20
     /// No password, and no look into the home directory. A missing file is silent; any other kind makes libpq print.
     static let noPassfile = "/nonexistent/passfile"
     let binDirectory: String
     /// Beside, or instead of, what every program gets.
     var environment: [String: String] = [:]
+    /// Not the caller's, which the service user may be unable to read.
+    var workingDirectory: String = "/"
     /// Asked every second; false ends the program.
     var mayGoOn: (@Sendable () -> Bool)?
 
@@ -62,8 +67,8 @@ struct ProgramRunner: Sendable {
         var options = PlatformOptions()
         options.processGroupID = 0
         let result = try await Subprocess.run(
-            .name(name), arguments: Arguments(arguments), environment: variables(passfile), platformOptions: options,
-            input: .none, output: .sequence, error: .sequence
+            .path(FilePath(binDirectory + "/" + name)), arguments: Arguments(arguments), environment: variables(passfile),
+            workingDirectory: FilePath(workingDirectory), platformOptions: options, input: .none, output: .sequence, error: .sequence
         ) { execution in
             let timer = limit.map { limit in
                 Task {
@@ -104,7 +109,7 @@ struct ProgramRunner: Sendable {
     ) async throws -> [String] {
         var kept: [String] = []
         do {
-            for try await line in stream.strings() {
+            for try await line in stream.strings(bufferingPolicy: .maxLineLength(longestLine)) {
                 try onLine?(line)
                 let text = line.trimmedLine
                 if !text.isEmpty { kept.append(text) }

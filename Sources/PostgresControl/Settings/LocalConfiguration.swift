@@ -8,6 +8,8 @@ struct LocalConfiguration: Sendable {
     static let end = "# pgbastion: end"
     static let includeMark = "# pgbastion: keep this line last"
     static let identMap = "pgbastion"
+    /// For a copy that came without `pg_hba.conf`.
+    static let firstRules: String = "local all all peer\nhost all all all scram-sha-256\n"
 
     let input: PostgresSettingsInput
     let layout: ConfigurationLayout
@@ -136,6 +138,13 @@ enum AutoConfiguration {
         text.split(separator: "\n", omittingEmptySubsequences: false)
             .filter { line in name(line).map { !managed.contains($0) } ?? true }
             .joined(separator: "\n")
+    }
+
+    /// Deletes settings from the file of a stopped server.
+    static func delete(_ names: Set<String>, in dataDirectory: String) throws(BastionError) {
+        let path = dataDirectory + "/postgresql.auto.conf"
+        guard let text = try DurableFiles.read(path) else { return }
+        try DurableFiles.update(removing(names, from: text), at: path)
     }
 
     private static func name(_ line: Substring) -> String? {

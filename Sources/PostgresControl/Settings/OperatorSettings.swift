@@ -11,26 +11,32 @@ enum OperatorSettings {
         [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].contains { mention(ServerWorker.encryptionNames, in: $0) }
     }
 
-    static func mention(_ names: Set<String>, in file: String) -> Bool { !values(of: names, file, depth).isEmpty }
+    static func mention(_ names: Set<String>, in file: String) -> Bool { !entries(of: names, in: file).isEmpty }
 
     /// What the next start without us would take; nil: they say nothing. What ALTER SYSTEM wrote counts more than the other files.
     static func value(of name: String, _ layout: ConfigurationLayout, _ input: PostgresSettingsInput) -> String? {
-        [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].flatMap { values(of: [name], $0, depth) }.last
+        [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].flatMap { entries(of: [name], in: $0) }.last?.value
+    }
+
+    struct Entry: Sendable {
+        var name: String
+        var value: String
+        var file: String
     }
 
     /// In the order in which they are written; the last one counts.
-    private static func values(of names: Set<String>, _ file: String, _ depth: Int) -> [String] {
+    static func entries(of names: Set<String>, in file: String, depth: Int = depth) -> [Entry] {
         guard depth > 0 else { return [] }
         let text: String
         do { text = try DurableFiles.read(file) ?? "" } catch { return [] }
-        return text.split(separator: "\n").flatMap { line -> [String] in
+        return text.split(separator: "\n").flatMap { line -> [Entry] in
             guard !line.hasSuffix(LocalConfiguration.includeMark), let (name, value) = pair(line) else { return [] }
             switch name {
-            case "include", "include_if_exists": return values(of: names, path(value, beside: file), depth - 1)
+            case "include", "include_if_exists": return entries(of: names, in: path(value, beside: file), depth: depth - 1)
             case "include_dir":
                 let folder = path(value, beside: file)
-                return files(in: folder).flatMap { values(of: names, "\(folder)/\($0)", depth - 1) }
-            default: return names.contains(name) ? [value] : []
+                return files(in: folder).flatMap { entries(of: names, in: "\(folder)/\($0)", depth: depth - 1) }
+            default: return names.contains(name) ? [Entry(name: name, value: value, file: file)] : []
             }
         }
     }
@@ -41,8 +47,8 @@ enum OperatorSettings {
         let name = text.prefix { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "." }
         guard !name.isEmpty else { return nil }
         let rest = text.dropFirst(name.count).drop { $0 == " " || $0 == "\t" || $0 == "=" }
-        let value = rest.first == "'" ? rest.dropFirst().prefix { $0 != "'" } : rest.prefix { !" \t#".contains($0) }
-        return (name.lowercased(), String(value))
+        let value = rest.first == "'" ? ServerEnvironment.unquoted(rest.dropFirst()) : String(rest.prefix { !" \t#".contains($0) })
+        return (name.lowercased(), value)
     }
 
     private static func path(_ text: String, beside file: String) -> String {

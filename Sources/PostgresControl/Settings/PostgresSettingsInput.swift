@@ -118,6 +118,9 @@ extension PostgresSettingsInput {
     var commandLineFile: String { ownDirectory + "/command-line.conf" }
     var markerFile: String { ownDirectory + "/job.json" }
     var dataIDFile: String { ownDirectory + "/data-id.json" }
+    var recoveredPointFile: String { ownDirectory + "/recovered-point.json" }
+    /// The cluster was made from a backup, and nobody has decided about its archive yet.
+    var restoredMark: String { ownDirectory + "/restored" }
     var savedConfiguration: String { ownDirectory + "/saved-configuration" }
     var walDirectory: String { dataDirectory + "/pg_wal" }
     var standbySignal: String { dataDirectory + "/standby.signal" }

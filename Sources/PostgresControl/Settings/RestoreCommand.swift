@@ -24,8 +24,15 @@ extension PostgresSettingsInput {
     }
 
     /// Whom this process belongs to.
-    static let serviceUser: (name: String, home: String) = {
-        guard let entry = getpwuid(geteuid()) else { return ("postgres", "/") }
-        return (String(cString: entry.pointee.pw_name), String(cString: entry.pointee.pw_dir))
-    }()
+    static var serviceUser: (name: String, home: String) {
+        let id = geteuid()
+        if let known = users.value[id] { return known }
+        guard let entry = getpwuid(id) else { return ("postgres", "/") }
+        let user = (String(cString: entry.pointee.pw_name), String(cString: entry.pointee.pw_dir))
+        users.value[id] = user
+        return user
+    }
+
+    /// An offline restore changes the user of its process.
+    private static let users: LiveValue<[uid_t: (name: String, home: String)]> = LiveValue([:])
 }

@@ -6,6 +6,8 @@ struct ControlData: Sendable, Hashable {
     var segmentBytes: UInt64
     /// The values a replica must not fall below (D58), by setting name.
     var minimumSettings: [String: Int]
+    /// Recovery of an online backup has begun and is not consistent yet.
+    var awaitsBackupEnd: Bool
 
     init(_ text: String) throws(BastionError) {
         var fields: [String: String] = [:]
@@ -32,11 +34,18 @@ struct ControlData: Sendable, Hashable {
             hasChecksums: try field("Data page checksum version") { Int($0) } != 0,
             logHints: try flag("wal_log_hints setting"))
         segmentBytes = try field("Bytes per WAL segment") { UInt64($0) }
+        awaitsBackupEnd = fields["Backup start location"].flatMap { LSN($0) } ?? .zero != .zero
         let level = PostgresParameterRules.walLevel
         minimumSettings = [level: try field("\(level) setting") { PostgresParameterRules.number($0, of: level) }]
         for name in ControlData.guardedSettings {
             minimumSettings[name] = try field("\(name) setting") { Int($0) }
         }
+    }
+
+    init(directory: String, input: PostgresSettingsInput) async throws(BastionError) {
+        let result = try await ProgramRunner(binDirectory: input.binDirectory).run("pg_controldata", [directory], within: .seconds(30))
+        guard result.succeeded else { throw result.error("could not read the control file of \"\(directory)\"", code: .corrupt) }
+        try self.init(result.text)
     }
 
     static let guardedSettings = [

@@ -5,7 +5,7 @@ import FailoverCore
 extension SimPostgres {
     func duration(of action: PostgresAction) -> Int64 {
         switch action {
-        case .initialize: sim.random.time(150...400)
+        case .initialize, .recover: sim.random.time(150...400)
         case .prepareStandby, .prepareInPlaceStart, .finishRejoin, .quarantine, .reserveTimeline, .freeReplay, .awaitPromotion:
             sim.random.time(2...15)
         case .applySettings: sim.random.time(10...60)
@@ -47,6 +47,7 @@ extension SimPostgres {
         if sim.random.chance(sim.plan.actionFailureRate) { return failed("a random failure") }
         switch action {
         case .initialize: return initialize()
+        case .recover: return failed("simulated machines have no backups")
         case .prepareStandby(let settings):
             guard server == nil, files.isPresent else { return failed("the server runs") }
             if settings.upstream != nil, !files.wasStandby { files.slots = [] }

@@ -1,0 +1,181 @@
+import ClusterModel
+import Glibc
+
+/// Runs the program of a `CopyMethod`, and validates the data directory that it delivers.
+struct CopyTool: Sendable {
+    let method: CopyMethod
+    /// The directory to fill.
+    let directory: String
+    let version: PostgresVersion
+    var values: [CopyMethod.Placeholder: [String]]
+    private let program: String
+    private let runner: ProgramRunner
+    private let postgres: ProgramRunner
+
+    /// Fails if the program is not installed.
+    ///
+    /// - Parameter owner: The data directory under which `LeftoverPrograms` finds the program.
+    init(_ method: CopyMethod, into directory: String, input: PostgresSettingsInput, owner: String) async throws(BastionError) {
+        postgres = ProgramRunner(binDirectory: input.binDirectory)
+        let printed = try await postgres.run("postgres", ["--version"], within: .seconds(10))
+        guard let version = PostgresVersion(programVersion: printed.text) else {
+            throw printed.error("could not read PostgreSQL's version")
+        }
+        let environment = try ServerEnvironment.forCopy(input, major: version.major, owner: owner)
+        let name = method.command.first ?? ""
+        let folders = (environment["PATH"] ?? "").split(separator: ":") + ["/usr/local/bin", "/usr/bin", "/bin"]
+        let candidates: [String] = name.hasPrefix("/") ? [name] : folders.map { "\($0)/\(name)" }
+        guard let path = candidates.first(where: { access($0, X_OK) == 0 }) else {
+            throw BastionError(
+                .invalidConfiguration, "could not find \"\(name)\", the program of method \"\(method.name)\"",
+                hint: "install it, or correct the method's command")
+        }
+        self.method = method
+        self.directory = directory
+        self.version = version
+        values = input.placeholders(method, directory)
+        program = DurableFiles.name(of: path)
+        runner = ProgramRunner(binDirectory: DurableFiles.parent(of: path), environment: environment)
+    }
+
+    /// Tells the program to restore a tablespace into `path`.
+    mutating func map(oid: String, name: String?, to path: String) throws(BastionError) {
+        try DurableFiles.makeDirectory(path)
+        values[.tablespace, default: []].append("\(oid)=\(path)")
+        if let name { values[.namedTablespace, default: []].append(ArchiveCommand.quoted("\(name):\(path)")) }
+    }
+
+    /// Whether `location` holds a tablespace of this PostgreSQL version.
+    func isOccupied(_ location: String) throws(BastionError) -> Bool {
+        (try DurableFiles.list(location) ?? []).contains { $0.hasPrefix("PG_\(version.major)_") }
+    }
+
+    /// A program that is given no mapping restores tablespaces to their original locations.
+    func requireUnoccupied(_ locations: [String]) throws(BastionError) {
+        for location in locations where try isOccupied(location) {
+            throw BastionError(
+                .preconditionFailed, "cannot run method \"\(method.name)\": it could overwrite the tablespace in \"\(location)\"",
+                hint: "give its command an argument with {tablespace}, or use another method")
+        }
+    }
+
+    /// Runs the program with other arguments, to ask it something.
+    func output(of arguments: [String]) async throws(BastionError) -> [String] {
+        let result = try await runner.run(program, arguments.flatMap { CopyMethod.filled($0, values) }, within: .seconds(300))
+        guard result.succeeded else { throw failure(result) }
+        return result.output
+    }
+
+    /// - Parameter hasSpace: Asked every second; false kills the program.
+    func run(reporter: JobReporter, while hasSpace: @escaping @Sendable () -> Bool) async throws(BastionError) {
+        try DurableFiles.makeDirectory(directory)
+        var runner = runner
+        for (name, value) in values where value.count == 1 { runner.environment["PGBASTION_" + name.rawValue.uppercased()] = value[0] }
+        runner.mayGoOn = hasSpace
+        let deadline = Deadline.after(method.timeLimit)
+        let arguments = method.command.dropFirst().flatMap { CopyMethod.filled($0, values) }
+        let result = try await runner.run(program, arguments, within: method.timeLimit) { line throws(BastionError) in
+            reporter.read(method.hidingSecrets(line))
+        }
+        if result.succeeded { return try applyTablespaceMap() }
+        guard hasSpace() else {
+            throw BastionError(
+                .preconditionFailed,
+                "method \"\(method.name)\" was ended: there is hardly any free space in \"\(DurableFiles.parent(of: directory))\"",
+                hint: "remove quarantined directories or enlarge the disk")
+        }
+        guard !deadline.isOver else {
+            throw BastionError(
+                .timeout, "method \"\(method.name)\" did not end within \(TypedQuantity.text(method.timeLimit))",
+                detail: result.lines.last.map { method.hidingSecrets($0) }, hint: "raise its `time_limit`")
+        }
+        throw failure(result)
+    }
+
+    private func failure(_ result: ProgramResult) -> BastionError {
+        var error = result.error("method \"\(method.name)\" failed")
+        error.detail = error.detail.map { method.hidingSecrets($0) }
+        error.hint = "check that user \(PostgresSettingsInput.serviceUser.name) can read the backup with \"\(program)\""
+        return error
+    }
+
+    /// At its first start PostgreSQL would point all links back to the locations in `tablespace_map`. Links that the program made win.
+    private func applyTablespaceMap() throws(BastionError) {
+        for line in (try DurableFiles.read(directory + "/tablespace_map") ?? "").split(separator: "\n") {
+            guard let match = line.wholeMatch(of: /(\d+) (\/.*)/) else { continue }
+            let link = "\(directory)/pg_tblspc/\(match.1)"
+            let mapped = values[.tablespace]?.first { $0.hasPrefix(match.1 + "=") }?.dropFirst(match.1.count + 1)
+            guard !DurableFiles.exists(link) else { continue }
+            let isMapped = try isOccupied(String(mapped ?? ""))
+            try DurableFiles.link(link, to: String(isMapped ? mapped ?? match.2 : match.2))
+        }
+        try DurableFiles.remove(directory + "/tablespace_map")
+    }
+
+    /// Checks that the copy is complete, readable, of this version and this cluster, and deletes what belongs to its source server.
+    @discardableResult
+    func validate(systemIdentifier expected: UInt64?) async throws(BastionError) -> ControlFile {
+        func refusal(_ reason: String, hint: String? = nil) -> BastionError {
+            BastionError(.corrupt, "method \"\(method.name)\" delivered no usable data directory", detail: reason, hint: hint)
+        }
+        for name in ["PG_VERSION", "global/pg_control", "global/pg_filenode.map", "base", "pg_xact", "pg_wal"] {
+            guard DurableFiles.exists(directory + "/" + name) else { throw refusal("\"\(name)\" is missing") }
+        }
+        if let foreign = DurableFiles.foreign(in: directory) {
+            throw refusal(
+                "\"\(foreign)\" belongs to another user", hint: "let the program run as \(PostgresSettingsInput.serviceUser.name)")
+        }
+        let delivered = DataDirectory.version(directory)
+        guard delivered == version else {
+            throw refusal("it is of version \(delivered?.major ?? 0), and version \(version.major) is installed here")
+        }
+        let result = try await postgres.run("pg_controldata", [directory], within: .seconds(10))
+        guard result.succeeded, !result.lines.contains(where: { $0.contains("CRC checksum") }) else {
+            throw refusal("pg_controldata cannot read it")
+        }
+        let control = try ControlData(result.text).file
+        guard control.state == .shutDown || control.state == .shutDownInRecovery || DurableFiles.exists(directory + "/backup_label") else {
+            throw refusal("it has no backup_label: it is a copy of files that were in use")
+        }
+        if let expected, control.systemIdentifier != expected {
+            throw BastionError(
+                .corrupt, "method \"\(method.name)\" delivered the data of another cluster",
+                detail: "system identifier \(control.systemIdentifier), this cluster has \(expected)",
+                hint: "let it name this cluster's backups")
+        }
+        try deleteSourceState()
+        return control
+    }
+
+    private func deleteSourceState() throws(BastionError) {
+        for name in ["postmaster.pid", "postmaster.opts", "recovery.signal", "standby.signal", "recovery.conf"] {
+            try DurableFiles.remove(directory + "/" + name)
+        }
+        let slots = directory + "/pg_replslot"
+        for name in try DurableFiles.list(slots) ?? [] { try DurableFiles.removeTree(slots + "/" + name) }
+        guard chmod(directory, 0o700) == 0 else { throw DurableFiles.failure("could not close to others", directory) }
+    }
+
+    /// Barman sets `archive_command = false` in the files it restores, and keeps the originals beside them.
+    func undoConfigurationEdits() throws(BastionError) {
+        guard DurableFiles.exists(directory + "/.barman-recover.info") else { return }
+        for path in [directory + "/postgresql.conf", directory + "/postgresql.auto.conf"] where DurableFiles.exists(path + ".origin") {
+            try DurableFiles.move(path + ".origin", to: path)
+        }
+    }
+
+    /// Moves the copy's WAL to a disk of its own.
+    func moveWAL(to target: String) throws(BastionError) {
+        let wal = directory + "/pg_wal"
+        guard DurableFiles.linkTarget(wal) != DurableFiles.resolved(target) else { return }
+        try DurableFiles.makeDirectory(target)
+        for name in try DurableFiles.list(wal) ?? [] { try DurableFiles.copy(wal + "/" + name, to: target + "/" + name) }
+        try DurableFiles.removeTree(wal)
+        try DurableFiles.link(wal, to: target)
+    }
+
+    /// Not every program waits for the disk.
+    func flush() throws(BastionError) {
+        for place in [directory] + (try OutsidePlace.all(of: directory).map(\.path)) { try DurableFiles.flushAll(on: place) }
+    }
+}

@@ -1,0 +1,209 @@
+import CLinux
+import ClusterModel
+import Glibc
+
+/// Restores a backup with a configured method and recovers it to its target. The daemon and the offline commands both use it.
+package struct DataRestore: Sendable {
+    /// A process started as root runs as this user, in all its threads, until the restore returns.
+    package var user: String = "postgres"
+    /// A backup of another cluster is rejected.
+    package var expectedSystemIdentifier: UInt64?
+    /// Used if neither the method nor its program provides a `restore_command`.
+    package var fallbackRestoreCommand: String?
+    /// false sets `archive_mode = off`: a new cluster must not write into the archive of one that may still be running.
+    package var keepsArchiving: Bool = true
+    private let input: PostgresSettingsInput
+    private let plan: RestorePlan
+
+    package init(_ input: PostgresSettingsInput, plan: RestorePlan) {
+        self.input = input
+        self.plan = plan
+    }
+
+    package static func hasData(_ directory: String) -> Bool { DataDirectory.state(directory) == .present }
+
+    /// Quarantines the data directory of a stopped server with its tablespaces, and returns the new path.
+    package static func moveAside(_ input: PostgresSettingsInput, user: String) async throws(BastionError) -> String {
+        let wasRoot = try switchUser(to: user, owning: [])
+        defer { if wasRoot { pgb_resume_root() } }
+        let worker = PostgresServer(input).worker
+        try await worker.requireStopped()
+        try DurableFiles.remove(input.recoveredPointFile)
+        return try await worker.moveToQuarantine()
+    }
+
+    /// Fills the missing or empty data directory and leaves it shut down. After a failure it is as empty as before.
+    package func intoDataDirectory(progress: @escaping @Sendable (JobReport) -> Void) async throws(BastionError) -> RecoveredPoint {
+        try requireEmpty(input.dataDirectory)
+        let parent = DurableFiles.parent(of: input.dataDirectory)
+        let wasRoot = try DataRestore.switchUser(
+            to: user, owning: [input.stateDirectory, parent, input.dataDirectory].filter { !DurableFiles.exists($0) })
+        defer { if wasRoot { pgb_resume_root() } }
+        return try await intoDataDirectory(reporter: JobReporter(kind: "restore", progress))
+    }
+
+    /// Restores into a missing or empty directory, tablespaces included, and runs `query` there. The caller deletes the directory.
+    package func intoScratch(
+        _ directory: String, query: String?, database: String = "postgres", progress: @escaping @Sendable (JobReport) -> Void
+    ) async throws(BastionError) -> (point: RecoveredPoint, rows: [[String?]]) {
+        try requireEmpty(directory)
+        let wasRoot = try DataRestore.switchUser(to: user, owning: [directory])
+        defer { if wasRoot { pgb_resume_root() } }
+        try DurableFiles.makeDirectory(directory)
+        let scratch = DurableFiles.resolved(directory)
+        let reporter = JobReporter(kind: "restore", progress)
+        var tool = try await CopyTool(plan.method, into: scratch + "/data", input: input, owner: scratch)
+        if let backup = try await BackupCatalog.backup(for: plan, tool: tool) {
+            tool.values[.backup] = backup.label.map { [$0] }
+            for space in backup.tablespaces { try tool.map(oid: "\(space.oid)", name: space.name, to: "\(scratch)/\(space.oid)") }
+        } else {
+            let live = try OutsidePlace.all(of: input.dataDirectory).filter { $0.name != "pg_wal" }
+            if !plan.method.mapsTablespaces { try tool.requireUnoccupied(live.map(\.path)) }
+            for oid in live.map({ DurableFiles.name(of: $0.name) }) { try tool.map(oid: oid, name: nil, to: "\(scratch)/\(oid)") }
+        }
+        let settings = try await fetch(with: tool, reporter: reporter)
+        if let outside = try OutsidePlace.all(of: tool.directory).first(where: { !$0.path.hasPrefix(scratch + "/") }) {
+            throw misplaced(outside, detail: "that is outside the scratch directory")
+        }
+        return try await ArchiveRecovery(
+            input: input, directory: tool.directory, settings: settings, reporter: reporter, isScratch: true,
+            query: query.map { ArchiveRecovery.Query(text: $0, database: database) }
+        ).run()
+    }
+
+    func intoDataDirectory(reporter: JobReporter) async throws(BastionError) -> RecoveredPoint {
+        guard let staged = try StagedDirectory(input) else {
+            if let point = try RestoredData(input: input).recordedPoint() { return point }
+            throw notEmpty(input.dataDirectory)
+        }
+        var tool = try await CopyTool(plan.method, into: staged.path, input: input, owner: input.dataDirectory)
+        let backup = try await BackupCatalog.backup(for: plan, tool: tool)
+        tool.values[.backup] = backup?.label.map { [$0] }
+        var places: [OutsidePlace] = []
+        do {
+            for space in backup?.tablespaces ?? [] { places.append(try stage(space, for: &tool)) }
+            let start = time(nil)
+            let settings = try await fetch(with: tool, reporter: reporter)
+            if backup == nil { try requireTablespaces(of: tool, writtenSince: start) }
+            if let wal = staged.walDirectory { try tool.moveWAL(to: wal) }
+            // PostgreSQL syncs an online backup itself when it starts.
+            if !DurableFiles.exists(staged.path + "/backup_label") { try tool.flush() }
+            let point = try await ArchiveRecovery(input: input, directory: staged.path, settings: settings, reporter: reporter).run().point
+            for place in places { try settle(place, tool: tool, reporter: reporter) }
+            try AutoConfiguration.delete(["recovery_min_apply_delay"], in: staged.path)
+            if !keepsArchiving { try disableArchiving(in: staged.path) }
+            try RestoredData(input: input).record(point, of: staged.path)
+            try staged.putInPlace()
+            return point
+        } catch {
+            try staged.delete()
+            for place in places { try DurableFiles.removeTree(place.aside("init")) }
+            throw error
+        }
+    }
+
+    /// Runs the method and returns the settings with which its copy is recovered.
+    private func fetch(with tool: CopyTool, reporter: JobReporter) async throws(BastionError) -> RecoverySettings {
+        var tool = tool
+        let directory = tool.directory
+        if let backup = plan.backup { tool.values[.backup] = [backup] }
+        tool.values[.targetType] = plan.target.type.map { [$0] }
+        tool.values[.target] = plan.target.value.map { [$0] }
+        reporter.begin(plan.method)
+        let nextCount = LiveValue(Deadline.after(.seconds(1)))
+        try await tool.run(reporter: reporter) {
+            if nextCount.value.isOver {
+                reporter.noteCopied(DurableFiles.usedBytes(directory))
+                nextCount.value = .after(.seconds(5))
+            }
+            return DurableFiles.freeBytes(at: directory) ?? .max >= 64 << 20
+        }
+        try await tool.validate(systemIdentifier: expectedSystemIdentifier)
+        let files = [
+            ConfigurationLayout(input, major: tool.version.major, copy: directory).configFile, directory + "/postgresql.auto.conf",
+        ]
+        let written = files.flatMap { OperatorSettings.entries(of: ["restore_command"], in: $0) }.last { !$0.value.isEmpty }
+        try tool.undoConfigurationEdits()
+        try AutoConfiguration.delete(RecoverySettings.names, in: directory)
+        let own = plan.method.restoreCommand.map { ArchiveCommand.filled($0, tool.values) }
+        return RecoverySettings(plan: plan, restoreCommand: own ?? written?.value ?? fallbackRestoreCommand)
+    }
+
+    // MARK: Tablespaces
+
+    /// Maps a tablespace to a staging directory inside its original location, which keeps it on the intended disk.
+    private func stage(_ space: BackupCatalog.Tablespace, for tool: inout CopyTool) throws(BastionError) -> OutsidePlace {
+        let place = OutsidePlace(name: "pg_tblspc/\(space.oid)", path: space.destination)
+        do {
+            try DurableFiles.makeDirectory(place.path)
+            try DurableFiles.removeTree(place.aside("init"))
+            try tool.map(oid: "\(space.oid)", name: space.name, to: place.aside("init"))
+        } catch {
+            throw BastionError(
+                .preconditionFailed, "cannot restore tablespace \"\(space.name)\" into \"\(place.path)\"", detail: error.detail,
+                hint: "create the directory: install -d -m 700 -o \(PostgresSettingsInput.serviceUser.name) \(place.path)")
+        }
+        return place
+    }
+
+    /// Data that are already in the location stay untouched; the restored tablespace then gets a subdirectory.
+    private func settle(_ place: OutsidePlace, tool: CopyTool, reporter: JobReporter) throws(BastionError) {
+        let (copy, link) = (place.aside("init"), tool.directory + "/" + place.name)
+        // Dropped during replay.
+        guard DurableFiles.linkTarget(link) == DurableFiles.resolved(copy) else { return try DurableFiles.removeTree(copy) }
+        guard try tool.isOccupied(place.path) else { return try place.settle(copy, of: tool.directory) }
+        let location = DurableFiles.unused(place.path + "/restored-" + input.timestamp())
+        try DurableFiles.move(copy, to: location)
+        try DurableFiles.link(link, to: location)
+        reporter.read("\"\(place.path)\" holds other data: the tablespace was restored to \"\(location)\"")
+    }
+
+    /// A program that copies only the links leaves them pointing to the backup itself, or to another server's files.
+    private func requireTablespaces(of tool: CopyTool, writtenSince start: Int) throws(BastionError) {
+        for place in try OutsidePlace.all(of: tool.directory) where place.name != "pg_wal" {
+            let name = (try DurableFiles.list(place.path) ?? []).first { $0.hasPrefix("PG_\(tool.version.major)_") }
+            var status = stat()
+            guard let name, stat(place.path + "/" + name, &status) == 0, status.st_ctim.tv_sec >= start else {
+                throw misplaced(place, detail: "the method did not create the files there")
+            }
+        }
+    }
+
+    private func misplaced(_ place: OutsidePlace, detail: String) -> BastionError {
+        BastionError(
+            .preconditionFailed, "cannot recover the backup: \"\(place.name)\" links to \"\(place.path)\"", detail: detail,
+            hint: "let method \"\(plan.method.name)\" restore it into an empty directory and link to that")
+    }
+
+    // MARK: The machine
+
+    /// A managed `archive_mode` removes the line and the mark again.
+    private func disableArchiving(in directory: String) throws(BastionError) {
+        try AutoConfiguration.delete(["archive_mode"], in: directory)
+        let path = directory + "/postgresql.auto.conf"
+        try DurableFiles.update((try DurableFiles.read(path) ?? "") + "\narchive_mode = 'off'\n", at: path)
+        try DurableFiles.write("", to: input.restoredMark)
+    }
+
+    private func requireEmpty(_ directory: String) throws(BastionError) {
+        if DataRestore.hasData(directory) { throw notEmpty(directory) }
+    }
+
+    private func notEmpty(_ directory: String) -> BastionError {
+        BastionError(.preconditionFailed, "cannot restore into \"\(directory)\": it is not empty", hint: "move its contents aside")
+    }
+
+    /// As root: creates the directories for `user`, switches to that user and returns true.
+    private static func switchUser(to user: String, owning directories: [String]) throws(BastionError) -> Bool {
+        guard geteuid() == 0 else { return false }
+        guard let entry = getpwnam(user)?.pointee else {
+            throw BastionError(.invalidConfiguration, "cannot restore as user \"\(user)\": no such user", hint: "install PostgreSQL first")
+        }
+        for directory in directories {
+            try DurableFiles.makeDirectory(directory, mode: 0o750)
+            guard lchown(directory, entry.pw_uid, entry.pw_gid) == 0 else { throw DurableFiles.failure("could not chown", directory) }
+        }
+        guard pgb_suspend_root(user) == 0 else { throw DurableFiles.failure("could not switch to user", user) }
+        return true
+    }
+}

@@ -1,0 +1,117 @@
+import ClusterModel
+
+/// The WAL archive as one recovery sees it through its `FetchScript`: what was requested, what failed, and what lies beyond a gap.
+struct WALArchive: Sendable {
+    private let script: FetchScript
+    private let workDirectory: String
+    private let dataDirectory: String
+    private let shell: ProgramRunner
+
+    /// Limit: `restore_command` cannot list files. These distances behind the last segment are always probed, and the others up to
+    /// `farthestProbe` for as long as `probeTime` lasts.
+    private static let segmentProbes: [UInt64] = [1, 2, 3, 4, 8, 16]
+    private static let farthestProbe: UInt64 = 128
+    private static let probeTime: Duration = .seconds(1)
+    /// An abandoned promotion skips one timeline, and each restore of the cluster state skips 16, twice (D59).
+    private static let timelineProbes: [UInt32] = [1, 2, 3, 17, 18, 33, 34]
+
+    init(script: FetchScript, workDirectory: String, dataDirectory: String, environment: [String: String]) throws(BastionError) {
+        self.script = script
+        self.workDirectory = workDirectory
+        self.dataDirectory = dataDirectory
+        shell = ProgramRunner(binDirectory: "/bin", environment: environment, workingDirectory: dataDirectory)
+        try DurableFiles.write(script.text, to: workDirectory + "/fetch", lasting: false)
+    }
+
+    /// The `restore_command` of the recovery server.
+    var command: String { "/bin/sh \(workDirectory)/fetch %f %p %r" }
+
+    /// The segments that were requested since `deleteRequestLog`, in order.
+    func requests(lastBytes: Int = .max) throws(BastionError) -> [(segment: WALSegment, isRestored: Bool)] {
+        let log = (try DurableFiles.readBytes(workDirectory + "/requests") ?? []).suffix(lastBytes)
+        return String(decoding: log, as: UTF8.self).split(separator: "\n").compactMap { line in
+            WALSegment(name: String(line.prefix(24)), segmentBytes: script.segmentBytes).map { ($0, line.hasSuffix("restored")) }
+        }
+    }
+
+    func deleteRequestLog() throws(BastionError) { try DurableFiles.remove(workDirectory + "/requests") }
+
+    /// Throws the reason for which the script aborted recovery, if it did.
+    func checkErrors() throws(BastionError) {
+        if let reason = try DurableFiles.read(workDirectory + "/archive-error") {
+            throw BastionError(
+                .io, "could not recover the backup: reading the WAL archive failed",
+                detail: reason.split(whereSeparator: \.isWhitespace).joined(separator: " "),
+                hint: "repair the archive or the access to it, or set a recovery target before this file; "
+                    + "a custom restore_command must exit with status 1 for a missing file")
+        }
+        guard let location = try DurableFiles.read(workDirectory + "/tablespace-error")?.trimmedLine else { return }
+        throw BastionError(
+            .preconditionFailed, "cannot recover the backup: its WAL creates a tablespace in \"\(location)\"",
+            detail: script.allowsNewTablespaces ? "that directory already holds data" : "that is outside the scratch directory",
+            hint: (script.allowsNewTablespaces ? "move its contents aside, or " : "") + "use a backup taken after CREATE TABLESPACE")
+    }
+
+    /// PostgreSQL stops looking for newer timelines at the first missing history file. Placeholders in `pg_wal` bridge such gaps.
+    func bridgeTimelineGaps(after timeline: TimelineID) async throws(BastionError) {
+        var newest = timeline.rawValue
+        search: for _ in 0..<10_000 {
+            for number in WALArchive.timelineProbes.map({ newest + $0 }) {
+                guard try await contains(TimelineHistoryFile.name(TimelineID(number))) else { continue }
+                for skipped in (newest + 1)..<number {
+                    let path = dataDirectory + "/pg_wal/" + TimelineHistoryFile.name(TimelineID(skipped))
+                    if !DurableFiles.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
+                }
+                newest = number
+                continue search
+            }
+            return
+        }
+    }
+
+    /// Describes the gap at which the last run of the recovery server stopped; nil if no later WAL is found.
+    func findGap() async throws(BastionError) -> String? {
+        let requests = try requests()
+        guard let last = requests.map(\.segment.number).max() else { return nil }
+        let (timeline, history) = try followedTimeline(atLeast: requests.map(\.segment.timeline).max() ?? TimelineID(1))
+        func name(_ number: UInt64) -> String {
+            let owner = history.first { number < $0.switchPoint.rawValue / script.segmentBytes }?.timeline ?? timeline
+            return WALSegment(timeline: owner, number: number).name(segmentBytes: script.segmentBytes)
+        }
+        let isRestored = requests.contains { $0.segment.number == last && $0.isRestored }
+        let problem = "segment \(name(last)) is \(isRestored ? "damaged" : "missing")"
+        if let fork = history.last?.switchPoint, fork.rawValue / script.segmentBytes > last {
+            return "\(problem), but timeline \(timeline) begins later, at \(fork)"
+        }
+        let deadline = Deadline.after(WALArchive.probeTime)
+        for distance in 1...WALArchive.farthestProbe where !deadline.isOver || WALArchive.segmentProbes.contains(distance) {
+            if try await contains(name(last + distance)) { return "\(problem), but the archive has \(name(last + distance))" }
+        }
+        return nil
+    }
+
+    /// Recovery keeps the history file of its target timeline in `pg_wal`.
+    private func followedTimeline(atLeast requested: TimelineID) throws(BastionError) -> (TimelineID, [TimelineSwitch]) {
+        let directory = dataDirectory + "/pg_wal"
+        for timeline in (try DurableFiles.list(directory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:)).sorted(by: >) {
+            let history = try TimelineHistoryFile.read(timeline, in: directory)
+            if timeline == requested || history.contains(where: { $0.timeline == requested }) { return (timeline, history) }
+        }
+        return (requested, [])
+    }
+
+    private func contains(_ name: String) async throws(BastionError) -> Bool {
+        // The path that PostgreSQL uses, and deletes before each use.
+        let copy = "pg_wal/RECOVERYXLOG"
+        try DurableFiles.remove(dataDirectory + "/" + copy)
+        let timeout = Duration.seconds(600)
+        let deadline = Deadline.after(timeout)
+        let result = try await shell.run("sh", [workDirectory + "/fetch", name, copy], within: timeout)
+        try DurableFiles.remove(dataDirectory + "/" + copy)
+        try checkErrors()
+        guard !deadline.isOver else {
+            throw BastionError(.timeout, "could not recover the backup: restore_command hangs on \(name)", hint: "check the WAL archive")
+        }
+        return result.succeeded
+    }
+}
