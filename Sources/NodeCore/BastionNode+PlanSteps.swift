@@ -72,6 +72,7 @@ extension BastionNode {
             guard last.succeeded else { return end(plan, .failed, last.message) }
             guard case .restartPending = plan.action else { return end(plan, .done, last.message) }
         }
+        if steps.isEmpty, let reason = state.reasonObsolete(plan) { return end(plan, .refused, reason) }
         let isLate = steps.isEmpty && wallTime - plan.at > PlannedChange.patienceMilliseconds
         if isLate, plan.message.isEmpty { return end(plan, .refused, "given up: nobody could begin it within 5 min") }
         switch nextStep(of: plan, after: steps) {
@@ -79,6 +80,7 @@ extension BastionNode {
         case .waits(let why): notYet(plan, steps, why)
         case .soon(let why): notYet(plan, steps, why, isToldAtOnce: false)
         case .request(let request):
+            if let reason = state.reasonDeferred(plan) { return notYet(plan, steps, reason) }
             guard mayJudge else { return }
             let metadata = metadata(of: plan, step: steps.count + 1)
             if let refusal = judge(request, metadata).refusal {

@@ -27,6 +27,7 @@ extension BastionNode {
             id: "plan-\(raft.lastIndex.next)", action: action, at: at ?? wallTime, zoneMinutes: zoneMinutes, by: m.actor,
             requestID: m.idempotencyKey ?? m.requestID, reason: m.reason, overrides: m.overrides)
         plan.runID = m.runID
+        plan.createdAt = wallTime
         var review = ChangeReview(m)
         review.ask("plan.time", plan.at >= wallTime, or: "\(plan.beginText) is over", "give a time that is to come, or `+2h`")
         let next = nextStep(of: plan, after: [])
@@ -44,7 +45,7 @@ extension BastionNode {
     /// What the checks say now: it counts when the change begins now, and else it is only told.
     private func foresee(_ next: PlannedStep, _ plan: PlannedChange, beginsNow: Bool, _ review: inout ChangeReview) {
         var objection: BastionError?
-        switch next {
+        switch state.reasonDeferred(plan).map(PlannedStep.waits) ?? next {
         case .request(let request):
             let judged = judge(request, metadata(of: plan, step: 1))
             (objection, review.steps, review.target) = (judged.refusal, judged.steps, judged.target)

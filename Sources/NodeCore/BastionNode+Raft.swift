@@ -189,9 +189,10 @@ extension BastionNode {
         _ command: ClusterCommand, rules: [String] = [], evidence: DecisionEvidence? = nil, actor: String = DecisionRecord.policy,
         requestID: RequestID? = nil, trace: RequestID? = nil, reason: String? = nil, reply: PendingProposal.Reply? = nil
     ) -> LogIndex? {
-        let entry = ClusterEntry(
+        let requested = ClusterEntry(
             requestID: requestID, trace: trace, actor: actor, proposedTerm: raft.term.rawValue, wallTime: wallTime,
             rules: rules, evidence: evidence, reason: reason ?? askedReason(trace), run: askedRun(trace), command: command)
+        let entry = state.admittingPastLocks(requested)
         if isRehearsal { return applyAtOnce(entry, reply) }
         do {
             switch raft.propose(try StateCodec.encode(entry)) {

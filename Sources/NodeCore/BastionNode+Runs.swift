@@ -28,10 +28,11 @@ extension BastionNode {
             reply: .init(id: id, success: ClusterReply(summary: summary, leader: identity.name)))
     }
 
-    /// While a run has the lock, what others ask for is refused.
+    /// While a run has the lock, other changes are refused, except those that `ClusterState.lockRefusing` admits.
     func lockRefusal(of request: ClusterRequest, _ m: RequestMetadata) -> BastionError? {
+        let isFailover = if case .failover = request { true } else { false }
         guard let target = request.lockedNodes(primary: state.primary?.node),
-            let lock = state.lockAgainst(m.claim, target: target)
+            let lock = state.lockRefusing(m.claim, target: target, isFailover: isFailover)
         else { return nil }
         return lockedByRun(lock.refusal(of: m.claim))
     }
@@ -39,7 +40,7 @@ extension BastionNode {
     func lockedByRun(_ reason: String) -> BastionError {
         BastionError(
             .locked, "refused: \(reason)", detail: "Nothing was changed",
-            hint: "look at it with `pgbastion runbook status`; `pgbastion runbook unlock` takes the lock of a run that is gone",
+            hint: "see `pgbastion runbook status`; `pgbastion runbook unlock RUN` releases the lock of an abandoned run",
             checks: [FailedCheck(id: "locked", actual: reason)])
     }
 }

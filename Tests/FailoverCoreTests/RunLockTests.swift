@@ -72,6 +72,20 @@ import Testing
         #expect(apply(bench, .pause(pause("p"))) == .applied)
     }
 
+    @Test(arguments: [[nil], ["a"], ["a", "b"]] as [[String?]])
+    func `no lock blocks a manual failover, but each blocks a switchover`(nodes: [String?]) {
+        for kind in [OperationRecord.Kind.failover, .switchover] {
+            let bench = StateBench.serving()
+            for (index, node) in nodes.enumerated() { #expect(apply(bench, .acquireLock(lock("r\(index)", node: node))) == .applied) }
+            let operation = OperationRecord(
+                id: "op-9", kind: kind, phase: kind == .failover ? .pledge : .checkpoint, from: name("a"), to: name("b"),
+                fromToken: bench.state.lastToken, ballot: bench.state.lastToken.next, isAutomatic: false)
+            let entry = ClusterEntry(actor: "bob", proposedTerm: 1, wallTime: 50, command: .startOperation(operation))
+            let result = bench.state.apply(bench.state.admittingPastLocks(entry), term: 1, index: 9)
+            #expect(kind == .failover ? result == .applied : isLocked(result))
+        }
+    }
+
     @Test func `a heartbeat is noted, and refused without a lock`() {
         let bench = StateBench.serving()
         #expect(apply(bench, .acquireLock(lock("r1")), index: 10) == .applied)

@@ -42,6 +42,22 @@ import Testing
         _ = try #require(bench.ask("a", .resume)).get()
     }
 
+    @Test func `a run admits commands only while it waits for an operator, and never another run`() throws {
+        let bench = try TestNodes("a")
+        for name in ["b", "c"] { try bench.add(name) }
+        _ = try #require(bench.ask("a", .acquireLock(lock("r1")))).get()
+        var run = RunSummary(id: "r1", runbook: "x", sha256: "", status: "held", user: "u", startedAt: 1)
+        _ = try #require(bench.ask("a", .recordRun(run))).get()
+        _ = try #require(bench.ask("a", .pause(forSeconds: nil, reason: ""))).get()
+        #expect(try #require(bench.view("a")?.paused).byRun == nil, "the operator's pause is not the run's")
+        _ = try #require(bench.ask("a", .removePeer(name: name("c"), force: true))).get()
+        #expect(failure(bench.ask("a", .acquireLock(lock("r2"))))?.code == .locked)
+        #expect(failure(bench.ask("a", .resume, run: RunClaim(runID: "r2", fencing: nil)))?.code == .locked)
+        run.status = "running"
+        _ = try #require(bench.ask("a", .recordRun(run))).get()
+        #expect(failure(bench.ask("a", .resume))?.code == .locked)
+    }
+
     @Test func `a heartbeat without a lock and a claimed window are refused by their checks, notes are taken under any lock`() throws {
         let bench = try TestNodes("a")
         #expect(failure(bench.ask("a", .beatLock(runID: "r1")))?.checks.first?.id == "lock.held")

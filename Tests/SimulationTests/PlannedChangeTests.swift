@@ -90,6 +90,30 @@ import Testing
         expectWhole(sim)
     }
 
+    @Test func `after a change of primary, only the scheduled operations that still fit are carried out`() throws {
+        let sim = cluster(2)
+        let replicas = sim.machines.map(\.name).filter { $0 != sim.primary?.name }
+        let actions: [PlannedChange.Action] = [
+            .switchover(to: nil, maxLagBytes: nil, maxTransactionSeconds: nil), .restart(node: replicas[0]), .restart(node: replicas[1]),
+        ]
+        for action in actions { _ = try #require(plan(action, in: seconds(20), sim)).get() }
+        sim.operators?.ask(.switchover(to: replicas[0], maxLagBytes: nil, maxTransactionSeconds: nil))
+        #expect(ends(sim, within: seconds(60)) == .done)
+        #expect(sim.checks.newestState.plans?.map(\.status) == [.refused, .refused, .done])
+        #expect(sim.primary?.name == replicas[0])
+    }
+
+    @Test func `a scheduled switchover waits while the cluster is paused`() throws {
+        let sim = cluster(2)
+        let old = sim.primary?.name
+        _ = try #require(plan(.switchover(to: nil, maxLagBytes: nil, maxTransactionSeconds: nil), in: seconds(3), sim)).get()
+        sim.operators?.ask(.pause(forSeconds: nil, reason: ""))
+        sim.run(for: seconds(15))
+        #expect(last(sim)?.message.contains("paused") == true && sim.primary?.name == old)
+        sim.operators?.ask(.resume)
+        #expect(ends(sim, within: seconds(60)) == .done)
+    }
+
     @Test func `what no leader could begin within five minutes of its time is given up`() throws {
         let sim = cluster(5)
         _ = try #require(plan(.switchover(to: nil, maxLagBytes: nil, maxTransactionSeconds: nil), in: seconds(5), sim)).get()

@@ -42,11 +42,40 @@ extension ClusterState {
         runs = all
     }
 
-    /// Why a change that somebody asked for must wait for a run to end; nil: nothing is against it.
+    /// The lock that makes the leader refuse a request, if any.
     ///
-    /// - Parameter target: The node it changes; nil: the cluster.
-    package func lockAgainst(_ run: RunClaim?, target: Set<NodeName>) -> RunLock? {
-        (locks ?? []).first { lock in
+    /// No lock refuses a failover. A run that is waiting for an operator admits commands, but not other runs.
+    package func lockRefusing(_ run: RunClaim?, target: Set<NodeName>, isFailover: Bool) -> RunLock? {
+        conflictingLocks(run, target: target).first { lock in
+            let isWaitingForOperator = runs?.last { $0.id == lock.runID }?.status == "held"
+            return run != nil || !(isFailover || isWaitingForOperator)
+        }
+    }
+
+    /// Marks an entry that `lockRefusing` admits so that `apply` accepts it.
+    ///
+    /// The leader makes the exception, not `apply`, so that members of every version compute the same state.
+    package func admittingPastLocks(_ entry: ClusterEntry) -> ClusterEntry {
+        guard entry.actor != DecisionRecord.policy, let target = entry.command.lockedNodes else { return entry }
+        let conflicts = conflictingLocks(entry.run, target: target)
+        let isFailover = if case .startOperation(let operation) = entry.command { operation.kind == .failover } else { false }
+        guard let lock = conflicts.first, lockRefusing(entry.run, target: target, isFailover: isFailover) == nil else { return entry }
+        var admitted = entry
+        if conflicts.count == 1 {
+            admitted.run = RunClaim(runID: lock.runID, fencing: nil)
+        } else {
+            // An entry can name only one run, so only the policy passes the locks of two nodes.
+            admitted.actor = DecisionRecord.policy
+            admitted.reason = "requested by \(entry.actor)" + (entry.reason.map { ": \($0)" } ?? "")
+        }
+        return admitted
+    }
+
+    /// The locks that cover a change and that `run` does not hold.
+    ///
+    /// - Parameter target: The nodes it changes; empty: the cluster.
+    package func conflictingLocks(_ run: RunClaim?, target: Set<NodeName>) -> [RunLock] {
+        (locks ?? []).filter { lock in
             guard lock.node.map(target.contains) ?? true else { return false }
             guard run?.runID == lock.runID else { return true }
             return run?.fencing.map { $0 < lock.fencing } ?? false
@@ -57,7 +86,7 @@ extension ClusterState {
     /// here again, since a lock may have been taken in between.
     func lockAgainst(_ entry: ClusterEntry) -> Rejection? {
         guard locks?.isEmpty == false, entry.actor != DecisionRecord.policy, let target = entry.command.lockedNodes,
-            let lock = lockAgainst(entry.run, target: target)
+            let lock = conflictingLocks(entry.run, target: target).first
         else { return nil }
         return Rejection("locked", lock.refusal(of: entry.run))
     }
