@@ -24,6 +24,8 @@ final class LiveWorld: RunWorld {
     private var fencing: UInt64?
     private var heartbeat: Task<Void, Never>?
     private var summary: RunSummary
+    /// The instructions of the manual step that the run is waiting for.
+    private var pendingInstructions: String?
     private var cached: (at: ContinuousClock.Instant, context: String, document: JSONValue)?
     /// What ran, for cases of test files.
     private(set) var executions: [RunExecution] = []
@@ -138,10 +140,13 @@ final class LiveWorld: RunWorld {
     // MARK: People
 
     func canAnswer(_ question: RunQuestion) -> Bool { means.console.canAnswer(question) }
-    func ask(_ question: RunQuestion) -> RunReply { means.console.answer(question) }
+    func ask(_ question: RunQuestion) async -> RunReply { await means.console.answer(question) }
 
     func begin(_ work: ManualWork) async -> Result<Void, BastionError> {
         cached = nil
+        // Recorded before the instructions are shown: from then on the lock admits the operator's commands.
+        pendingInstructions = work.instructions
+        await record()
         if let hands = means.hands { return await hands.perform(work) }
         let item = work.item.map { " (\($0))" } ?? ""
         means.console.note("\(work.step)\(item): \(work.instructions)")
@@ -169,6 +174,8 @@ final class LiveWorld: RunWorld {
         case .success(let answer):
             fencing = answer["fencing"]?.integer.flatMap { UInt64(exactly: $0) }
             beat()
+            // Replaces the status `held` of a resumed run, so that the lock excludes other changes again.
+            await record()
             return nil
         }
     }
@@ -215,6 +222,7 @@ final class LiveWorld: RunWorld {
             console.note(
                 "\(step.phase == .step ? "" : "\(step.phase.rawValue) ")\(step.path)\(step.item.map { "[\($0)]" } ?? ""): \(title)")
         case .ended(let step):
+            pendingInstructions = nil
             summary.steps.append("\(step.path)\(step.item.map { "/\($0)" } ?? "") \(step.outcome)")
             if step.outcome != "succeeded" {
                 // What is passed over was never begun: it has no line of its own.
@@ -224,6 +232,7 @@ final class LiveWorld: RunWorld {
             await record()
         case .waiting, .note: break
         case .finished(let result):
+            if result.status != .held { pendingInstructions = nil }
             summary.status = result.status.rawValue
             summary.exitStatus = result.exitStatus
             summary.message = result.failure?.message ?? ""
@@ -236,6 +245,10 @@ final class LiveWorld: RunWorld {
     /// The compact copy in the replicated state; a failure never changes what the run does.
     private func record() async {
         var copy = summary
+        if let pendingInstructions {
+            copy.status = RunStatus.held.rawValue
+            copy.message = String(pendingInstructions.prefix(2000))
+        }
         copy.steps = Array(copy.steps.suffix(200))
         do throws(BastionError) {
             let text = String(decoding: try JSONText.encode(copy), as: UTF8.self)

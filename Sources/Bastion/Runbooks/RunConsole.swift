@@ -1,4 +1,5 @@
 import ClusterModel
+import Glibc
 import Runbooks
 import Synchronization
 
@@ -6,8 +7,8 @@ import Synchronization
 package struct RunConsole: Sendable {
     package var say: @Sendable (String) -> Void
     package var note: @Sendable (String) -> Void
-    /// One line that was typed; nil at the end of input.
-    package var readLine: @Sendable (_ prompt: String) -> String?
+    /// One line that was typed; nil at the end of input or after a signal.
+    package var readLine: @Sendable (_ prompt: String) async -> String?
     package var isInteractive: Bool
     /// `--yes`
     package var assumesYes: Bool
@@ -19,7 +20,7 @@ package struct RunConsole: Sendable {
 
     package init(
         say: @escaping @Sendable (String) -> Void, note: @escaping @Sendable (String) -> Void,
-        readLine: @escaping @Sendable (String) -> String?, isInteractive: Bool, assumesYes: Bool, confirms: [String], signals: SignalBox
+        readLine: @escaping @Sendable (String) async -> String?, isInteractive: Bool, assumesYes: Bool, confirms: [String], signals: SignalBox
     ) {
         self.say = say
         self.note = note
@@ -42,34 +43,35 @@ package struct RunConsole: Sendable {
         }
     }
 
-    func answer(_ question: RunQuestion) -> RunReply {
+    func answer(_ question: RunQuestion) async -> RunReply {
         switch question {
         case .risk(let risk, nil):
-            return assumesYes || answersItself ? .yes : yesOrNo("This runbook is \(risk). Go on?")
-        case .risk(let risk, let name?): return typed(name, "This runbook is \(risk). Type the name of the cluster to go on: ")
+            return assumesYes || answersItself ? .yes : await yesOrNo("This runbook is \(risk). Continue?")
+        case .risk(let risk, let name?): return await typed(name, "This runbook is \(risk). Type the name of the cluster to continue: ")
         case .override(let checks, let name):
-            return typed(name, "Overrides \(checks.joined(separator: ", ")). Type the name of the cluster to go on: ")
-        case .confirm(_, let message, nil): return assumesYes || answersItself ? .yes : yesOrNo(message)
-        case .confirm(_, let message, let text?): return typed(text, "\(message)\nType \(text) to go on: ")
+            return await typed(name, "Overrides \(checks.joined(separator: ", ")). Type the name of the cluster to continue: ")
+        case .confirm(_, let message, nil): return assumesYes || answersItself ? .yes : await yesOrNo(message)
+        case .confirm(_, let message, let text?): return await typed(text, "\(message)\nType \(text) to continue: ")
         case .next(let step, let title):
-            return answersItself ? .yes : yesOrNo("Next: \(step): \(title). Go on?")
+            return answersItself ? .yes : await yesOrNo("Next: \(step): \(title). Continue?")
         case .acknowledge(let step, let item):
             if answersItself { return .yes }
             guard isInteractive else { return .later }
-            let line = readLine("Is \(step)\(item.map { " of \($0)" } ?? "") done? [y/N, or later] ") ?? "later"
-            return ["y", "yes", "done"].contains(line.lowercased()) ? .yes : line.lowercased() == "later" ? .later : .no
+            let prompt = "Is \(step)\(item.map { " of \($0)" } ?? "") done? [yes, later (default), or no to fail the step] "
+            let line = await readLine(prompt)?.lowercased() ?? ""
+            return ["y", "yes", "done"].contains(line) ? .yes : ["n", "no"].contains(line) ? .no : .later
         }
     }
 
-    private func yesOrNo(_ message: String) -> RunReply {
+    private func yesOrNo(_ message: String) async -> RunReply {
         guard isInteractive else { return .no }
-        return ["y", "yes"].contains((readLine("\(message) [y/N] ") ?? "").lowercased()) ? .yes : .no
+        return ["y", "yes"].contains((await readLine("\(message) [y/N] ") ?? "").lowercased()) ? .yes : .no
     }
 
-    private func typed(_ wanted: String, _ prompt: String) -> RunReply {
+    private func typed(_ wanted: String, _ prompt: String) async -> RunReply {
         if answersItself || confirms.contains(wanted) { return .text(wanted) }
         guard isInteractive else { return .no }
-        return .text(readLine(prompt) ?? "")
+        return .text(await readLine(prompt) ?? "")
     }
 }
 
@@ -79,4 +81,14 @@ package final class SignalBox: Sendable {
     package init() {}
     package var all: [RunSignal] { received.withLock { $0 } }
     package func add(_ signal: RunSignal) { received.withLock { $0.append(signal) } }
+
+    /// Waits until the terminal has a line to read. Returns false if a signal arrives first, which a blocking read would not notice.
+    package func waitForInput() async -> Bool {
+        var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+        while all.isEmpty {
+            if poll(&input, 1, 0) > 0 { return true }
+            do { try await Task.sleep(for: .milliseconds(50)) } catch { return false }
+        }
+        return false
+    }
 }

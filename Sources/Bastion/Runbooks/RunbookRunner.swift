@@ -122,7 +122,10 @@ package struct RunbookRunner: Sendable {
         var all = given
         guard console.isInteractive else { return all }
         for parameter in ParameterValues.missing(runbook, given: given) {
-            let line = console.readLine("\(parameter.prompt ?? parameter.name.value): ") ?? ""
+            let line = await console.readLine("\(parameter.prompt ?? parameter.name.value): ") ?? ""
+            if let signal = console.signals.all.first {
+                throw BastionError(signal == .interrupt ? .interrupted : .terminated, "stopped by a signal; nothing was changed")
+            }
             if !line.isEmpty { all[parameter.name.value] = .string(line) }
         }
         return all
@@ -130,36 +133,21 @@ package struct RunbookRunner: Sendable {
 
     // MARK: Going on
 
-    package func resume(_ runID: String, _ mode: RunOrder.Mode) async throws(BastionError) -> Finished {
-        let journal = try RunFolder.journal(root, runID)
-        let memory = RunMemory(journal)
-        if let status = journal.status, status.isFinal {
-            throw BastionError(
-                .preconditionFailed, "run \"\(runID)\" has ended: \(status.rawValue)",
-                hint: "start a new one with `pgbastion runbook run \(memory.runbook)`")
-        }
-        guard let main = library[memory.runbook] else {
-            throw BastionError(.notFound, "there is no runbook \"\(memory.runbook)\" any more", hint: "name its directory with --dir")
-        }
-        try checkUnchanged(main, memory, mode)
-        var order = RunOrder(
-            runID: runID, main: main, library: library, params: memory.params, user: user, host: RunbookRunner.hostName())
-        order.mode = mode
-        order.journal = journal
-        order.memory = memory.resumed()
-        order.overrides = memory.overrides
+    package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
+        var order = try RunContinuation(journal: try await journal(of: runID))
+            .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
+        order.allowsExec = allowsExec
         return try await carryOut(order)
     }
 
-    private func checkUnchanged(_ main: LoadedRunbook, _ memory: RunMemory, _ mode: RunOrder.Mode) throws(BastionError) {
-        guard case .resume(let choice) = mode, !choice.acceptsChanges else { return }
-        var changed = main.sha256 == memory.sha256 ? [] : [main.name]
-        for called in memory.called.members ?? [] where library[called.name]?.sha256 != called.value.string { changed.append(called.name) }
-        guard changed.isEmpty else {
+    /// Reads a run's journal. If another machine or user has it, the error says which.
+    private func journal(of runID: String) async throws(BastionError) -> Journal {
+        if !RunFolder.runs(root).contains(runID), let run = try await history().first(where: { $0.id == runID }) {
             throw BastionError(
-                .preconditionFailed, "runbook \"\(changed.joined(separator: ", "))\" has changed since the run began",
-                hint: "look at the change, then pass --accept-changes")
+                .notFound, "the journal of run \"\(runID)\" is not in \"\(root)\"", detail: "The run belongs to \(run.user).",
+                hint: "run this command there; if that machine is lost, release the lock with `pgbastion runbook unlock \(runID)`")
         }
+        return try RunFolder.journal(root, runID)
     }
 
     // MARK: One run
@@ -170,6 +158,7 @@ package struct RunbookRunner: Sendable {
             id: order.runID, runbook: order.main.name, sha256: order.main.sha256, status: RunStatus.planned.rawValue,
             user: "\(order.user)@\(order.host)", startedAt: order.memory.startedAt > 0 ? order.memory.startedAt : wallClockMilliseconds())
         summary.params = Dictionary(order.params.map { ($0.key, $0.value.plainText) }) { first, _ in first }
+        summary.steps = order.memory.stepSummaries
         let means = LiveWorld.Means(
             connect: connect, local: localExecutor(siteConfiguration ?? configurationPath), console: console,
             localState: localReader(for: order.main), hands: hands)
@@ -182,7 +171,9 @@ package struct RunbookRunner: Sendable {
             throw BastionError(.interrupted, "the run stopped", hint: "go on with `pgbastion runbook resume \(order.runID)`")
         }
         if [.held, .interrupted].contains(result.status) {
-            console.note("go on with `pgbastion runbook resume \(order.runID)`, or end it with `rollback` or `abort`")
+            console.note("continue with `pgbastion runbook resume \(order.runID)`, or end the run with `rollback` or `abort`")
+        } else if RunContinuation(journal: engine.journal).isRetryable {
+            console.note("after fixing the cause, retry with `pgbastion runbook resume \(order.runID) --retry-step`")
         }
         var final: JSONValue = .object([])
         if case .success(let state) = await world.state(context: nil) { final = state }
@@ -216,12 +207,21 @@ package struct RunbookRunner: Sendable {
             var summary = RunSummary(
                 id: run, runbook: memory.runbook, sha256: memory.sha256, status: journal.status?.rawValue ?? RunStatus.interrupted.rawValue,
                 user: memory.user, startedAt: memory.startedAt)
-            summary.steps = memory.order.compactMap { key in memory.steps[key].map { "\(key) \($0.outcome)" } }
+            summary.steps = memory.stepSummaries
             summary.exitStatus = journal.lines.last?["exit"]?.integer.flatMap { Int32(exactly: $0) }
             summary.message = journal.lines.last?["message"]?.string ?? ""
             known[run] = summary
         }
         return known.values.sorted { ($1.startedAt, $1.id) < ($0.startedAt, $0.id) }
+    }
+
+    /// The run that holds a lock; nil if none does or the cluster is unreachable, which `history` reports.
+    package func lockHolder() async -> String? {
+        do throws(BastionError) {
+            return try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))["locks"]?.elements?.last?["run_id"]?.string
+        } catch {
+            return nil
+        }
     }
 
     /// - Parameter confirmed: The id that was typed: needed while the run lives.
@@ -234,8 +234,8 @@ package struct RunbookRunner: Sendable {
         }
         if lock["live"]?.bool == true, confirmed != runID {
             throw BastionError(
-                .preconditionFailed, "run \"\(runID)\" still lives",
-                detail: "Its runner was heard \(lock["heartbeat_age_seconds"]?.plainText ?? "?") s ago.",
+                .preconditionFailed, "run \"\(runID)\" is still running",
+                detail: "Its last heartbeat was \(Int(lock["heartbeat_age_seconds"]?.decimal ?? 0)) s ago.",
                 hint: "stop it first, or pass --confirm \(runID)")
         }
         return try await fetcher.ask("run.release", .record([("run_id", .string(runID))]))

@@ -16,6 +16,8 @@ extension OperationDefinition {
         name: "report", kind: .textList, help: "FORMAT=FILE with json, junit, markdown or github; - is standard output",
         example: "junit=run.xml"
     )
+    private static let allowExec: ParameterDefinition = ParameterDefinition(
+        name: "allow_exec", kind: .flag, help: "let manual steps run their `exec` programs")
     private static let runID = ParameterDefinition(name: "run", kind: .text, help: "id of the run", isRequired: true, position: 0)
 
     package static let runbookPlan = OperationDefinition.local(
@@ -49,10 +51,10 @@ extension OperationDefinition {
             ParameterDefinition(name: "plan", kind: .text, help: "refuse when this plan no longer fits"),
             ParameterDefinition(name: "dry_run", kind: .flag, help: "as `runbook plan` on the live state"),
             ParameterDefinition(name: "step", kind: .flag, help: "ask before each step"), yes, confirm,
-            ParameterDefinition(name: "override", kind: .textList, help: "let this precondition not refuse"),
+            ParameterDefinition(name: "override", kind: .textList, help: "skip this precondition"),
             ParameterDefinition(name: "from", kind: .text, help: "begin at this step; preconditions still count"),
             ParameterDefinition(name: "only", kind: .text, help: "only this step; preconditions still count"),
-            ParameterDefinition(name: "allow_exec", kind: .flag, help: "manual steps may run their programs"), report,
+            allowExec, report,
             ParameterDefinition(name: "sandbox", kind: .flag, help: "on a throw-away cluster"),
             ParameterDefinition(name: "keep", kind: .flag, help: "with --sandbox: leave it running"), runbookDirectory,
         ],
@@ -64,12 +66,17 @@ extension OperationDefinition {
         ], isConnected: true)
 
     package static let runbookResume = OperationDefinition.local(
-        "runbook.resume", "go on with a run after its last finished step",
+        "runbook.resume", "continue a run after its last completed step",
+        discussion: """
+            Steps that `always` or a rollback reverted run again first. A failed run needs --retry-step or --skip-step. Run this on
+            the machine that has the run's journal.
+            """,
         parameters: [
-            runID, ParameterDefinition(name: "retry_step", kind: .flag, help: "try a step again whose outcome is not known"),
-            ParameterDefinition(name: "skip_step", kind: .flag, help: "such a step counts as done"),
-            ParameterDefinition(name: "ack", kind: .text, help: "this manual step is done"),
-            ParameterDefinition(name: "accept_changes", kind: .flag, help: "although the runbook has changed"), yes, confirm, report,
+            runID, ParameterDefinition(name: "retry_step", kind: .flag, help: "retry the step that failed or whose outcome is unknown"),
+            ParameterDefinition(name: "skip_step", kind: .flag, help: "skip that step instead"),
+            ParameterDefinition(name: "ack", kind: .text, help: "acknowledge the waiting manual step: STEP, or STEP/ITEM in a loop"),
+            allowExec,
+            ParameterDefinition(name: "accept_changes", kind: .flag, help: "continue even if the runbook has changed"), yes, confirm, report,
             runbookDirectory,
         ],
         examples: ["pgbastion runbook resume 20260217T020000Z-switchover-1a2b"],
@@ -86,16 +93,16 @@ extension OperationDefinition {
         errorCodes: [.incomplete, .failed, .notFound, .locked], isConnected: true)
 
     package static let runbookStatus = OperationDefinition.local(
-        "runbook.status", "show the newest run, or the one given",
+        "runbook.status", "show a run: by default the lock holder, or else the newest",
         parameters: [ParameterDefinition(name: "run", kind: .text, help: "id of the run", position: 0)],
         examples: ["pgbastion runbook status"], risk: .reads, errorCodes: [.notFound], isConnected: true)
 
     package static let runbookHistory = OperationDefinition.local(
-        "runbook.history", "list the runs there were", examples: ["pgbastion runbook history"], risk: .reads, isConnected: true)
+        "runbook.history", "list past and current runs", examples: ["pgbastion runbook history"], risk: .reads, isConnected: true)
 
     package static let runbookUnlock = OperationDefinition.local(
-        "runbook.unlock", "take the lock of a dead run away",
-        parameters: [runID, ParameterDefinition(name: "confirm", kind: .text, help: "the id of a run that still lives")],
+        "runbook.unlock", "release the lock of an abandoned run",
+        parameters: [runID, ParameterDefinition(name: "confirm", kind: .text, help: "the run id, if it is still running")],
         examples: ["pgbastion runbook unlock 20260217T020000Z-switchover-1a2b"],
         errorCodes: [.preconditionFailed, .notFound, .noLeader], isConnected: true)
 

@@ -15,6 +15,11 @@ package struct RunMemory: Sendable, Hashable {
         package var attempts: Int
         package var kind: String
         package var operation: String?
+        var path: String = ""
+        var item: String?
+        var context: String?
+
+        var isDone: Bool { isEnded && RunEngine.isDone(outcome) }
     }
     /// By key without the run's id: `step/item`; `undo.` and `always.` steps with that word before.
     package var steps: [String: Step] = [:]
@@ -28,8 +33,13 @@ package struct RunMemory: Sendable, Hashable {
     /// How the run was decided, when its `always` steps were under way.
     package var decision: JSONValue?
     package var overrides: [String] = []
-    /// How often it was resumed.
+    /// Part of the idempotency keys of `always` and undo steps. It changes when an ended run is reopened, so that they run again.
     package var generation = 0
+    private var resumeCount: Int = 0
+    /// The key of the step that started last, not counting `always` and undo steps; nil if none has started.
+    private(set) var lastStartedKey: String?
+    /// The key of the manual step whose instructions were shown last.
+    private(set) var lastManualKey: String?
     package var startedAt: Int64 = 0
     package var runID = ""
     package var runbook = ""
@@ -47,8 +57,16 @@ package struct RunMemory: Sendable, Hashable {
     private mutating func reopen() {
         decision = nil
         hasEnded = false
-        for key in order where key.hasPrefix("always.") { steps[key] = nil }
-        order.removeAll { $0.hasPrefix("always.") }
+        generation = resumeCount + 1
+        let reverted = RevertedSteps(memory: self)
+        for key in reverted.byRollback { steps[key]?.arguments = .null }
+        for key in reverted.byRollback + reverted.byCleanup {
+            // The attempt count is kept, so the next attempt gets a new idempotency key.
+            steps[key]?.outcome = RevertedSteps.outcome
+            steps[key]?.effect = .null
+        }
+        for key in reverted.cleanupKeys + reverted.undoKeys { steps[key] = nil }
+        order = order.filter { steps[$0] != nil }
     }
 
     /// The memory with which a resumed run begins.
@@ -74,9 +92,10 @@ package struct RunMemory: Sendable, Hashable {
             overrides = line["overrides"]?.elements?.compactMap(\.string) ?? []
             startedAt = line["at"]?.integer ?? 0
         case .resumed:
-            generation += 1
             if let accepted = line["sha256"]?.string { sha256 = accepted }
+            if let accepted = line["called"] { called = accepted }
             if hasEnded { reopen() }
+            resumeCount += 1
         case .vars: vars[line["frame"]?.string ?? ""] = line["vars"] ?? .object([])
         case .preconditions: if line["ok"] == .bool(true) { passedFrames.insert(line["frame"]?.string ?? "") }
         case .items: items[line["step"]?.string ?? ""] = line["items"]?.elements ?? []
@@ -92,7 +111,11 @@ package struct RunMemory: Sendable, Hashable {
         steps[key] = Step(
             outcome: "", output: .null, message: "", isEnded: false, arguments: line["args"] ?? .null, effect: .null,
             startedAt: line["at"]?.integer ?? 0, endedAt: 0, attempts: Int(line["attempt"]?.integer ?? 1),
-            kind: line["step_kind"]?.string ?? "", operation: line["operation"]?.string)
+            kind: line["step_kind"]?.string ?? "", operation: line["operation"]?.string, path: line["id"]?.string ?? "",
+            item: line["item"]?.string, context: line["context"]?.string)
+        guard !key.hasPrefix("always."), !key.hasPrefix("undo.") else { return }
+        lastStartedKey = key
+        if steps[key]?.kind == "manual" { lastManualKey = key }
     }
 
     private mutating func end(_ line: JournalLine) {
@@ -102,7 +125,8 @@ package struct RunMemory: Sendable, Hashable {
             ?? Step(
                 outcome: "", output: .null, message: "", isEnded: true, arguments: .null, effect: .null,
                 startedAt: line["at"]?.integer ?? 0,
-                endedAt: 0, attempts: 0, kind: line["step_kind"]?.string ?? "", operation: nil)
+                endedAt: 0, attempts: 0, kind: line["step_kind"]?.string ?? "", operation: nil, path: line["id"]?.string ?? "",
+                item: line["item"]?.string)
         step.isEnded = true
         step.outcome = line["outcome"]?.string ?? ""
         step.output = line["output"] ?? .null
@@ -113,6 +137,9 @@ package struct RunMemory: Sendable, Hashable {
         order.removeAll { $0 == key }
         order.append(key)
     }
+
+    /// The steps that have ended, in order, as `RunSummary` lists them.
+    package var stepSummaries: [String] { order.compactMap { key in steps[key].map { "\(key) \($0.outcome)" } } }
 
     /// A line the engine has just written.
     mutating func note(_ line: JournalLine) { take(line) }

@@ -82,7 +82,7 @@ extension RunEngine {
     }
 
     func preconditions(_ frame: RunFrame) async throws(RunStop) {
-        let isAgain = order.mode != .start && memory.checksPassed && frame.depth == 0
+        let isAgain = memory.lastStartedKey != nil && memory.checksPassed && frame.depth == 0
         // Only forward is left: what the run itself has changed since must not keep it from going on.
         if isAgain, isBehindPointOfNoReturn { return }
         let entries = frame.runbook.preconditions.filter { !isAgain || $0.isRechecked }
@@ -216,7 +216,8 @@ extension RunEngine {
 
     /// Before the first step: the risk of the whole runbook, and every override.
     func confirmRisk() async throws(RunStop) {
-        guard order.mode == .start else { return }
+        // A run that stopped before its first step may never have been confirmed.
+        guard memory.lastStartedKey == nil else { return }
         let risk = order.main.runbook.metadata.risk.value
         let name = try await clusterName()
         let used = order.overrides.filter { id in result.preconditions.contains { $0.id == id && $0.isOverridden } }
@@ -259,6 +260,10 @@ extension RunEngine {
 }
 
 extension StepFailure {
+    init(signal: RunSignal) {
+        self.init(step: "signal", signal == .interrupt ? .interrupted : .terminated, "stopped by a signal")
+    }
+
     static func promptNeeded(_ question: RunQuestion) -> StepFailure {
         let hint: String
         switch question {

@@ -185,7 +185,10 @@ extension RunEngine {
     func manual(_ step: RunbookStep, _ manual: Manual, _ frame: RunFrame, wasStarted: Bool) async throws(RunStop) -> StepOutcome {
         let (scope, _) = try await scope(frame, step)
         if case .resume(let choice) = order.mode {
-            if choice.acknowledged == step.id.value || choice.acknowledged == frame.path(step), manual.doneWhen == nil {
+            let key = frame.key(step)
+            if let name = choice.acknowledged, order.memory.pendingManualKey == key, memory.steps[key]?.isNamed(name) == true,
+                manual.doneWhen == nil
+            {
                 return .succeeded(.object([]), "succeeded")
             }
             if choice.skipsStep, wasStarted { return .succeeded(.object([]), "reconciled") }
@@ -221,8 +224,8 @@ extension RunEngine {
         case .no: return .failed(failure(step, frame, .notConfirmed, "it was not done"), nil)
         case .later:
             let failure = StepFailure(
-                step: frame.path(step), item: frame.item, .incomplete, "waits until it is acknowledged",
-                hint: "run `pgbastion runbook resume \(order.runID) --ack \(step.id.value)`")
+                step: frame.path(step), item: frame.item, .incomplete, "waiting for the operator's acknowledgement",
+                hint: "run `pgbastion runbook resume \(order.runID) --ack \(RunFrame.key(step.id.value, frame.item))`")
             throw .held(failure)
         }
     }

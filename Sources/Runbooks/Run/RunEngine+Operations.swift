@@ -14,6 +14,8 @@ extension RunEngine {
         let arguments: JSONValue
         if let open, !open.arguments.isNull {
             arguments = open.arguments
+        } else if let known = memory.steps[key], known.outcome == RevertedSteps.outcome, !known.arguments.isNull {
+            arguments = known.arguments
         } else {
             switch scope.arguments(call.arguments, of: RunEngine.definition(call.operation.value), allowsUnknown: order.isPlan) {
             case .success(let values): arguments = values

@@ -18,12 +18,22 @@ extension RunEngine {
         let isContainer = step.kind.isContainer
         if !isContainer { try await pause(before: step, frame) }
         let outcome: StepOutcome
-        if let reason = try await skipReason(step, frame) {
+        if skipsFailure(of: step, key: key) {
+            warnings.append("failed step \"\(key)\" was skipped with --skip-step")
+            outcome = .skipped("by the operator, after it failed")
+        } else if let reason = try await skipReason(step, frame) {
             outcome = reason
         } else {
             outcome = try await perform(step, &frame)
         }
         try await settle(step, outcome, &frame)
+    }
+
+    /// `--skip-step` applies to the one step at which the run stopped, and never to a confirmation.
+    private func skipsFailure(of step: RunbookStep, key: String) -> Bool {
+        if case .confirm = step.kind { return false }
+        guard case .resume(let choice) = order.mode, choice.skipsStep else { return false }
+        return order.memory.lastStartedKey == key && memory.steps[key]?.outcome == "failed"
     }
 
     enum StepOutcome {
@@ -138,6 +148,7 @@ extension RunEngine {
             [
                 ("id", .string(frame.path(step))), ("item", .optional(frame.item)), ("key", .string(key)), ("attempt", .integer(attempt)),
                 ("step_kind", .string(step.kind.name)), ("operation", .optional(operation)), ("args", arguments),
+                ("context", .optional(context(step, frame))),
             ])
         return known.map { !$0.isEnded } ?? false
     }
@@ -238,7 +249,14 @@ extension RunEngine {
     }
 
     func ask(_ question: RunQuestion) async throws(RunStop) -> RunReply {
-        try await halting { () async throws(RunHalt) in try await world.ask(question) }
+        let reply = try await halting { () async throws(RunHalt) in try await world.ask(question) }
+        guard let signal = world.signals.first else { return reply }
+        switch question {
+        // Manual work may be under way: the run is held, and `always` does not remove its protection.
+        case .acknowledge: return .later
+        case .risk, .override: throw .refused(StepFailure(signal: signal))
+        case .confirm, .next: throw .interrupted(signal)
+        }
     }
 }
 

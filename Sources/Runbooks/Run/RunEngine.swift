@@ -9,7 +9,7 @@ package final class RunEngine {
     let order: RunOrder
     let world: any RunWorld
     var memory: RunMemory
-    var journal: Journal
+    package internal(set) var journal: Journal
     var result: RunResult
     /// Completed steps with an effect or a point of no return, oldest first.
     var effects: [RunEffect] = []
@@ -76,7 +76,7 @@ package final class RunEngine {
                 .resumed,
                 [
                     ("user", .string(order.user)), ("host", .string(order.host)), ("sha256", .string(order.main.sha256)),
-                    ("mode", .string(order.mode.name)),
+                    ("mode", .string(order.mode.name)), ("called", calledHashes),
                 ])
         }
         let lock = try await acquireLock()
@@ -163,11 +163,12 @@ package final class RunEngine {
         switch decision {
         case .refused(let failure):
             // A resumed run that is refused stays as it was: it can be resumed once more.
-            let isAgain = order.mode != .start
-            try await finish(isAgain ? .interrupted : .failed, failure, code: failure.code.exitStatus, keepsLock: isAgain)
+            let isResumable = order.mode != .start || !world.signals.isEmpty
+            try await finish(
+                isResumable ? .interrupted : .failed, failure, code: failure.code.exitStatus, keepsLock: memory.lastStartedKey != nil)
         case .held(let failure):
             let code = failure.isUnknown ? ErrorCode.timeout.exitStatus : ErrorCode.incomplete.exitStatus
-            try await finish(.held, failure, code: code, keepsLock: true)
+            try await finish(.held, failure, code: world.signals.first?.exitStatus ?? code, keepsLock: true)
         case .succeeded:
             try await recordDecision("succeeded", nil)
             let failed = try await always()
@@ -184,7 +185,7 @@ package final class RunEngine {
             _ = try await always()
             try await finish(.aborted, failure, code: exitCode(failure))
         case .interrupted(let signal):
-            let failure = StepFailure(step: "signal", signal == .interrupt ? .interrupted : .terminated, "stopped by a signal")
+            let failure = StepFailure(signal: signal)
             try await recordDecision("interrupted", failure)
             _ = try await always()
             try await finish(.interrupted, failure, code: signal.exitStatus, keepsLock: !remainingEffects.isEmpty)

@@ -4,7 +4,7 @@ import Operations
 /// Where a run stands.
 ///
 /// `planned -> preflight -> running <-> waiting | held -> succeeded | failed | rolling_back -> rolled_back |
-/// rollback_failed | aborted | interrupted`. A held or interrupted run can be resumed; the other ends are final.
+/// rollback_failed | aborted | interrupted`. A held or interrupted run can be resumed; a failed one can be retried on request.
 package enum RunStatus: String, Sendable, Hashable, CaseIterable {
     case planned, preflight, running, waiting, held, succeeded, failed
     case rollingBack = "rolling_back"
@@ -12,7 +12,7 @@ package enum RunStatus: String, Sendable, Hashable, CaseIterable {
     case rollbackFailed = "rollback_failed"
     case aborted, interrupted
 
-    /// Nothing more can happen to the run.
+    /// The run has ended: a plain `resume` is refused.
     package var isFinal: Bool {
         switch self {
         case .succeeded, .failed, .rolledBack, .rollbackFailed, .aborted: true

@@ -67,14 +67,14 @@ private struct RunbookSession {
     }
 
     func console() -> RunConsole {
-        let terminal = terminal
+        let (terminal, signals) = (terminal, signals)
         let isInteractive = terminal.mayPrompt(arguments, surroundings?.environment ?? [:])
         let isQuiet = arguments.flag("quiet")
         return RunConsole(
             say: { terminal.say($0) }, note: { if !isQuiet { terminal.note($0) } },
             readLine: { prompt in
                 terminal.writeError(prompt)
-                return terminal.readLine()
+                return await signals.waitForInput() ? terminal.readLine() : nil
             }, isInteractive: isInteractive, assumesYes: arguments.flag("yes"), confirms: arguments.list("confirm"), signals: signals)
     }
 
@@ -97,7 +97,7 @@ private struct RunbookSession {
             await terminal.interruption()
             guard !Task.isCancelled else { return }
             signals.add(terminal.isTerminated() ? .terminate : .interrupt)
-            terminal.note("stopping after the present operation; the steps under `always` still run")
+            terminal.note("stopping after the current operation; the run can be resumed")
         }
         defer { watch.cancel() }
         return try await body()
@@ -205,7 +205,9 @@ struct RunbookGoOnCommand: ConnectedLocalCommand {
         let runner = try session.runner(try session.library())
         let mode = mode(arguments)
         let run = arguments.text("run") ?? ""
-        return try session.outcome(try await session.watching { () async throws(BastionError) in try await runner.resume(run, mode) })
+        let allowsExec = arguments.flag("allow_exec")
+        return try session.outcome(
+            try await session.watching { () async throws(BastionError) in try await runner.resume(run, mode, allowsExec: allowsExec) })
     }
 
     private func mode(_ arguments: ParsedArguments) -> RunOrder.Mode {
@@ -230,8 +232,10 @@ struct RunbookStatusCommand: ConnectedLocalCommand {
 
     func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
         let session = RunbookSession(arguments: arguments, terminal: terminal, surroundings: surroundings)
-        let runs = try await session.runner(try session.library()).history()
-        guard let wanted = arguments.text("run") ?? runs.first?.id else { return OperationResult(text: "there were no runs") }
+        let runner = try session.runner(try session.library())
+        let runs = try await runner.history()
+        let holder = await runner.lockHolder()
+        guard let wanted = arguments.text("run") ?? runs.first(where: { $0.id == holder })?.id ?? runs.first?.id else { return OperationResult(text: "there were no runs") }
         guard let run = runs.first(where: { $0.id == wanted }) else {
             throw BastionError(.notFound, "there is no run \"\(wanted)\"", hint: NameSuggestion.hint(for: wanted, among: runs.map(\.id)))
         }
@@ -269,6 +273,6 @@ struct RunbookUnlockCommand: ConnectedLocalCommand {
         let session = RunbookSession(arguments: arguments, terminal: terminal, surroundings: surroundings)
         let run = arguments.text("run") ?? ""
         _ = try await session.runner(try session.library()).unlock(run, confirmed: arguments.text("confirm"))
-        return OperationResult(text: "run \(run) has no lock any more", data: .record([("run_id", .string(run))]), names: [run])
+        return OperationResult(text: "released the lock of run \(run)", data: .record([("run_id", .string(run))]), names: [run])
     }
 }
