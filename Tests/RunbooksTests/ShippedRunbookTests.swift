@@ -46,7 +46,7 @@ import Testing
     }
 
     @Test func `the cases of every shipped runbook show what they must`() {
-        let coverage = Coverage(library: library, tests: tests, shipped: Set(Self.names)) { "runbooks/\($0).yaml" }
+        let coverage = Coverage(library: library, tests: tests, isStrict: true) { "runbooks/\($0).yaml" }
         #expect(coverage.findings.isEmpty, "\(coverage.findings.map(Self.line).joined(separator: "\n"))")
     }
 

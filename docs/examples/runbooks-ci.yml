@@ -1,5 +1,9 @@
-# Checks the runbooks of a repository: GitHub Actions. The repository has runbooks/*.yaml and runbooks/tests/*.test.yaml, and
-# runbooks/state.json from `pgbastion state export --redact`.
+# GitHub Actions workflow for a repository of runbooks. It expects:
+#   ci/pgbastion_*.deb            the package that runs on the nodes
+#   runbooks/*.yaml               the runbooks
+#   runbooks/tests/*.test.yaml    their tests; the sandbox job needs at least one case with `on: sandbox`
+#   runbooks/state.json           from `pgbastion state export --redact --keep-names -o json`
+#   runbooks/plans/NAME.params    optional: parameters of runbook NAME as a JSON object, with the reviewed plan in NAME.json
 name: runbooks
 on:
   pull_request:
@@ -15,18 +19,24 @@ jobs:
     runs-on: ubuntu-24.04
     container: debian:13
     steps:
+      # Without git, the checkout is not a repository and plans cannot be compared.
+      - name: Install git
+        run: |
+          apt-get update -q
+          apt-get install -y -q --no-install-recommends git ca-certificates
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+
       - uses: actions/checkout@v4
 
       # The same version as on the nodes: the checks and operations are those of the binary.
       - name: Install pgbastion
-        run: |
-          apt-get update -q
-          apt-get install -y -q --no-install-recommends ./ci/pgbastion_*.deb
+        run: apt-get install -y -q --no-install-recommends ./ci/pgbastion_*.deb
 
       # Findings appear beside the lines of the pull request. Warnings fail too.
       - name: Lint
         run: pgbastion runbook lint --strict -o github runbooks/*.yaml
 
+      # Add --strict to fail on coverage gaps.
       - name: Test on the simulator, with coverage
         run: pgbastion runbook test runbooks --coverage --report junit=runbook-tests.xml
 
@@ -34,6 +44,7 @@ jobs:
       - name: Plans are as they were reviewed
         run: |
           for params in runbooks/plans/*.params; do
+            test -e "$params" || continue
             name="$(basename "$params" .params)"
             pgbastion runbook plan "$name" --dir runbooks --params-file "$params" --state runbooks/state.json \
               -o json --out "runbooks/plans/$name.json" || test "$?" = 2

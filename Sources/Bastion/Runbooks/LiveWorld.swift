@@ -29,6 +29,9 @@ final class LiveWorld: RunWorld {
     private var cached: (at: ContinuousClock.Instant, context: String, document: JSONValue)?
     /// What ran, for cases of test files.
     private(set) var executions: [RunExecution] = []
+    /// What steps printed, by step and loop item.
+    private(set) var printed: [String: String] = [:]
+    private static let maxShownLines: Int = 60
 
     init(_ means: Means, folder: RunFolder, summary: RunSummary) {
         self.means = means
@@ -67,7 +70,15 @@ final class LiveWorld: RunWorld {
         if let hands = means.hands, request.invocation.operation.hasPrefix("sandbox.") {
             result = await hands.perform(request.invocation)
         } else if LocalExecutor.serves(request.invocation.operation) {
-            result = await means.local.run(request.invocation, node: means.hands?.localNode)
+            let local = await means.local.result(of: request.invocation, node: means.hands?.localNode)
+            // The other local operations print advice for an operator who works without a runbook.
+            if case .success(let output) = local, !request.isMutating || request.invocation.operation.hasPrefix("backup.") {
+                show(text: output.text, of: request)
+            }
+            result = local.map(\.data)
+        } else if !request.isMutating {
+            result = await ReadOnlySteps(connect: means.connect, local: means.local).run(request)
+            if case .success(let data) = result { show(data: data, of: request) }
         } else {
             result = await remote(request)
         }
@@ -78,6 +89,23 @@ final class LiveWorld: RunWorld {
                     isMutating: request.isMutating && !output.saysAlreadySo))
         }
         return result
+    }
+
+    private func show(data: JSONValue, of request: StepRequest) {
+        guard let operation = Catalogue.operation(named: request.invocation.operation) else { return }
+        do throws(BastionError) { show(text: try operation.result(of: data).text, of: request) } catch {
+            // A daemon of another version may answer in a form that this program cannot format.
+            show(text: data.plainText, of: request)
+        }
+    }
+
+    private func show(text: String, of request: StepRequest) {
+        printed[request.step + (request.item.map { "/\($0)" } ?? "")] = text
+        let lines = text.split(separator: "\n")
+        for line in lines.prefix(LiveWorld.maxShownLines) { means.console.note("  \(line)") }
+        if lines.count > LiveWorld.maxShownLines {
+            means.console.note("  (\(lines.count - LiveWorld.maxShownLines) more lines; --report markdown=FILE has all)")
+        }
     }
 
     private func remote(_ request: StepRequest) async -> Result<JSONValue, BastionError> {

@@ -16,6 +16,10 @@ struct LocalExecutor: Sendable {
     }
 
     func run(_ call: OperationInvocation, node: String?) async -> Result<JSONValue, BastionError> {
+        await result(of: call, node: node).map(\.data)
+    }
+
+    func result(of call: OperationInvocation, node: String?) async -> Result<OperationResult, BastionError> {
         guard let definition = LocalExecutor.definition(call.operation) else {
             return .failure(BastionError(.internal, "\"\(call.operation)\" is no operation of this machine"))
         }
@@ -24,7 +28,7 @@ struct LocalExecutor: Sendable {
             let result = try await commands.run(definition, call.arguments)
             for warning in result.warnings { note("Warning: \(warning)") }
             if let failure = LocalExecutor.failure(result, call) { return .failure(failure) }
-            return .success(result.data)
+            return .success(result)
         } catch {
             return .failure(error)
         }

@@ -20,7 +20,8 @@ package struct RunConsole: Sendable {
 
     package init(
         say: @escaping @Sendable (String) -> Void, note: @escaping @Sendable (String) -> Void,
-        readLine: @escaping @Sendable (String) async -> String?, isInteractive: Bool, assumesYes: Bool, confirms: [String], signals: SignalBox
+        readLine: @escaping @Sendable (String) async -> String?, isInteractive: Bool, assumesYes: Bool, confirms: [String],
+        signals: SignalBox
     ) {
         self.say = say
         self.note = note

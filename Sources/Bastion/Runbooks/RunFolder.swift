@@ -60,6 +60,11 @@ package final class RunFolder {
         fchown(descriptor, owner.user, owner.group)
     }
 
+    /// Gives a file that root wrote into the folder to the folder's owner.
+    func adopt(file name: String) {
+        if geteuid() == 0, let owner = FileOwner(of: path) { lchown("\(path)/\(name)", owner.user, owner.group) }
+    }
+
     deinit {
         // Said, and not left to `close`: a process that is just being started has a copy of the descriptor for a moment.
         flock(descriptor, LOCK_UN)

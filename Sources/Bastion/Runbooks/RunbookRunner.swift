@@ -59,15 +59,25 @@ package struct RunbookRunner: Sendable {
 
     // MARK: Starting
 
-    package func plan(_ runbook: LoadedRunbook, given: [String: JSONValue], state: JSONValue, withTimes: Bool) async throws(BastionError)
-        -> RunPlan
-    {
+    /// - Parameter state: A recorded state; nil: the live cluster, which also answers read-only steps.
+    package func plan(
+        _ runbook: LoadedRunbook, given: [String: JSONValue], state recorded: JSONValue?, withTimes: Bool
+    ) async throws(BastionError) -> RunPlan {
+        let state: JSONValue
+        var liveRead: RunPlan.LiveRead?
+        if let recorded {
+            state = recorded
+        } else {
+            state = try await liveState(runbook)
+            let steps = ReadOnlySteps(connect: connect, local: localExecutor(configurationPath))
+            liveRead = { await steps.run($0) }
+        }
         let order = try order(runbook, runID: "plan", given: given, state: state)
-        return try await RunPlan.make(order, state: state, withTimes: withTimes)
+        return try await RunPlan.make(order, state: state, withTimes: withTimes, liveRead: liveRead)
     }
 
     /// The live state document.
-    package func liveState(_ runbook: LoadedRunbook) async throws(BastionError) -> JSONValue {
+    private func liveState(_ runbook: LoadedRunbook) async throws(BastionError) -> JSONValue {
         let reader = StateFetcher(connect: connect, local: localReader(for: runbook))
         return try await reader.state()
     }
@@ -107,7 +117,9 @@ package struct RunbookRunner: Sendable {
             let plan = try await RunPlan.make(order, state: state).text.split(separator: "\n").dropLast()
             console.note(plan.joined(separator: "\n"))
         }
-        return try await carryOut(order)
+        let folder = try RunFolder(root: root, run: order.runID)
+        try RunEvidence(folder: folder).saveStart(order: order, state: state, reviewedPlan: options.plan)
+        return try await carryOut(order, in: folder)
     }
 
     private func order(
@@ -134,26 +146,32 @@ package struct RunbookRunner: Sendable {
     // MARK: Going on
 
     package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
-        var order = try RunContinuation(journal: try await journal(of: runID))
+        let folder = try await existingFolder(of: runID)
+        var order = try RunContinuation(journal: try RunFolder.journal(root, runID))
             .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
         order.allowsExec = allowsExec
-        return try await carryOut(order)
+        return try await carryOut(order, in: folder)
     }
 
-    /// Reads a run's journal. If another machine or user has it, the error says which.
-    private func journal(of runID: String) async throws(BastionError) -> Journal {
+    package func export(_ runID: String, to path: String) async throws(BastionError) -> OperationResult {
+        try await RunEvidence(folder: try await existingFolder(of: runID)).export(journal: try RunFolder.journal(root, runID), to: path)
+    }
+
+    /// Locks a run's folder. If another machine or user has it, the error says which.
+    private func existingFolder(of runID: String) async throws(BastionError) -> RunFolder {
         if !RunFolder.runs(root).contains(runID), let run = try await history().first(where: { $0.id == runID }) {
             throw BastionError(
                 .notFound, "the journal of run \"\(runID)\" is not in \"\(root)\"", detail: "The run belongs to \(run.user).",
                 hint: "run this command there; if that machine is lost, release the lock with `pgbastion runbook unlock \(runID)`")
         }
-        return try RunFolder.journal(root, runID)
+        // Throws for an unknown run, whose folder must not be created.
+        _ = try RunFolder.journal(root, runID)
+        return try RunFolder(root: root, run: runID)
     }
 
     // MARK: One run
 
-    private func carryOut(_ order: RunOrder) async throws(BastionError) -> Finished {
-        let folder = try RunFolder(root: root, run: order.runID)
+    private func carryOut(_ order: RunOrder, in folder: RunFolder) async throws(BastionError) -> Finished {
         var summary = RunSummary(
             id: order.runID, runbook: order.main.name, sha256: order.main.sha256, status: RunStatus.planned.rawValue,
             user: "\(order.user)@\(order.host)", startedAt: order.memory.startedAt > 0 ? order.memory.startedAt : wallClockMilliseconds())
@@ -175,10 +193,14 @@ package struct RunbookRunner: Sendable {
         } else if RunContinuation(journal: engine.journal).isRetryable {
             console.note("after fixing the cause, retry with `pgbastion runbook resume \(order.runID) --retry-step`")
         }
-        var final: JSONValue = .object([])
+        var final: JSONValue?
         if case .success(let state) = await world.state(context: nil) { final = state }
-        let report = RunReport(runbook: order.main, result: result, params: order.params, overrides: order.overrides)
-        return Finished(result: result, report: report, final: final, executions: world.executions)
+        var report = RunReport(runbook: order.main, result: result, params: order.params, overrides: order.overrides)
+        report.printed = world.printed
+        do throws(BastionError) { try RunEvidence(folder: folder).saveEnd(report: report, state: final) } catch {
+            console.note("Warning: the run's report was not saved: \(error.message)")
+        }
+        return Finished(result: result, report: report, final: final ?? .object([]), executions: world.executions)
     }
 
     func localExecutor(_ configuration: String) -> LocalExecutor {
@@ -218,7 +240,8 @@ package struct RunbookRunner: Sendable {
     /// The run that holds a lock; nil if none does or the cluster is unreachable, which `history` reports.
     package func lockHolder() async -> String? {
         do throws(BastionError) {
-            return try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))["locks"]?.elements?.last?["run_id"]?.string
+            return try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))["locks"]?.elements?.last?["run_id"]?
+                .string
         } catch {
             return nil
         }

@@ -45,7 +45,7 @@ extension ManualPages {
         ("apiVersion, kind", "pgbastion.io/v1 and Runbook"),
         ("metadata.name, metadata.title", "the name of the file without .yaml, and one line for people; both required"),
         ("metadata.risk", "read, reversible, disruptive or destructive: at least that of the steps; required"),
-        ("metadata.guide", "anchors of the operations guide"),
+        ("metadata.guide", "optional anchors of a guide; checked by pgbastion runbook lint --guide"),
         ("metadata.description, metadata.tags, metadata.estimated", "for pgbastion runbook show and docs"),
         ("metadata.scope", choices(Runbook.Scope.allCases) + "; offline starts without a working cluster. Default: cluster"),
         ("metadata.requires", "a range of versions of pgbastion, such as >=1.2 <2"),

@@ -207,7 +207,7 @@ package enum StateSource {
         let bytes = try sources.read(name)
         var document: JSONValue
         do throws(BastionError) { document = try JSONParser.parse(bytes) } catch {
-            throw BastionError(.invalidData, "\(name): \(error.message)")
+            throw BastionError(.invalidData, "\(name): \(error.message)", hint: "create it with `pgbastion state export -o json`")
         }
         // As `state export -o json` prints it.
         if document["format"] == nil, let data = document["data"] { document = data }

@@ -4,7 +4,8 @@ import Operations
 /// The commands that plan, run and test runbooks.
 extension OperationDefinition {
     package static let runbookRunCommands: [OperationDefinition] = [
-        runbookPlan, runbookRun, runbookResume, runbookRollback, runbookAbort, runbookStatus, runbookHistory, runbookUnlock, runbookTest,
+        runbookPlan, runbookRun, runbookResume, runbookRollback, runbookAbort, runbookStatus, runbookHistory, runbookExport, runbookUnlock,
+        runbookTest,
     ]
 
     private static let parameters = ParameterDefinition(
@@ -18,14 +19,16 @@ extension OperationDefinition {
     )
     private static let allowExec: ParameterDefinition = ParameterDefinition(
         name: "allow_exec", kind: .flag, help: "let manual steps run their `exec` programs")
+    private static let failOnFindings: ParameterDefinition = ParameterDefinition(
+        name: "fail_on_findings", kind: .flag, help: "exit with status 2 if the run succeeds but has findings")
     private static let runID = ParameterDefinition(name: "run", kind: .text, help: "id of the run", isRequired: true, position: 0)
 
     package static let runbookPlan = OperationDefinition.local(
         "runbook.plan", "show what a runbook would do, and whether it could",
         discussion: """
             Checks, steps with what they change, and the state afterwards, simulated from the live state, a file or
-            builtin:NAME. The same input gives the same bytes. Ends with 3 when a precondition blocks, with 2 when the end is
-            not certain.
+            builtin:NAME. A live plan really runs the read-only steps that precede the first change. Exits with status 3 if a
+            precondition blocks, and 2 if a step would fail or the outcome is uncertain.
             """,
         parameters: [
             runbookName, parameters, parameterFile,
@@ -43,8 +46,8 @@ extension OperationDefinition {
     package static let runbookRun = OperationDefinition.local(
         "runbook.run", "run a runbook, with journal and lock",
         discussion: """
-            Ctrl-C ends the run after the present operation; the steps under `always` still run. What was stopped or held goes
-            on with `runbook resume`. --sandbox runs it on a throw-away cluster on this machine instead.
+            Ctrl-C stops the run after the current operation and runs the steps under `always`. Continue a stopped or waiting run
+            with `runbook resume`. --sandbox runs it on a temporary cluster on this machine instead.
             """,
         parameters: [
             runbookName, parameters, parameterFile,
@@ -54,7 +57,7 @@ extension OperationDefinition {
             ParameterDefinition(name: "override", kind: .textList, help: "skip this precondition"),
             ParameterDefinition(name: "from", kind: .text, help: "begin at this step; preconditions still count"),
             ParameterDefinition(name: "only", kind: .text, help: "only this step; preconditions still count"),
-            allowExec, report,
+            allowExec, failOnFindings, report,
             ParameterDefinition(name: "sandbox", kind: .flag, help: "on a throw-away cluster"),
             ParameterDefinition(name: "keep", kind: .flag, help: "with --sandbox: leave it running"), runbookDirectory,
         ],
@@ -75,8 +78,9 @@ extension OperationDefinition {
             runID, ParameterDefinition(name: "retry_step", kind: .flag, help: "retry the step that failed or whose outcome is unknown"),
             ParameterDefinition(name: "skip_step", kind: .flag, help: "skip that step instead"),
             ParameterDefinition(name: "ack", kind: .text, help: "acknowledge the waiting manual step: STEP, or STEP/ITEM in a loop"),
-            allowExec,
-            ParameterDefinition(name: "accept_changes", kind: .flag, help: "continue even if the runbook has changed"), yes, confirm, report,
+            allowExec, failOnFindings,
+            ParameterDefinition(name: "accept_changes", kind: .flag, help: "continue even if the runbook has changed"), yes, confirm,
+            report,
             runbookDirectory,
         ],
         examples: ["pgbastion runbook resume 20260217T020000Z-switchover-1a2b"],
@@ -100,6 +104,16 @@ extension OperationDefinition {
     package static let runbookHistory = OperationDefinition.local(
         "runbook.history", "list past and current runs", examples: ["pgbastion runbook history"], risk: .reads, isConnected: true)
 
+    package static let runbookExport: OperationDefinition = .local(
+        "runbook.export", "write a finished run to a checksummed archive",
+        discussion: """
+            The tar.gz contains the runbooks, plan, journal, report, the cluster state before and after, and SHA256SUMS. Run this
+            on the machine that has the run's journal.
+            """,
+        parameters: [runID, ParameterDefinition(name: "out", kind: .text, help: "file to create; default RUN.tar.gz")],
+        examples: ["pgbastion runbook export 20260217T020000Z-switchover-1a2b --out change-4711.tar.gz"],
+        errorCodes: [.notFound, .preconditionFailed, .locked, .io], isConnected: true)
+
     package static let runbookUnlock = OperationDefinition.local(
         "runbook.unlock", "release the lock of an abandoned run",
         parameters: [runID, ParameterDefinition(name: "confirm", kind: .text, help: "the run id, if it is still running")],
@@ -112,7 +126,8 @@ extension OperationDefinition {
         parameters: [
             ParameterDefinition(name: "paths", kind: .textList, help: "test files or directories", position: 0, example: "runbooks/tests"),
             ParameterDefinition(name: "on", kind: .choice, help: "where", defaultText: "simulator", choices: ["simulator", "sandbox"]),
-            ParameterDefinition(name: "coverage", kind: .flag, help: "tell what no case shows (RB090)"),
+            ParameterDefinition(name: "coverage", kind: .flag, help: "warn of coverage gaps in the runbooks under test (RB090)"),
+            ParameterDefinition(name: "strict", kind: .flag, help: "with --coverage: a gap is an error"),
             ParameterDefinition(name: "only", kind: .text, help: "only the cases of this runbook"), report, runbookDirectory,
         ],
         examples: ["pgbastion runbook test runbooks/tests", "pgbastion runbook test --coverage --report junit=cases.xml"],

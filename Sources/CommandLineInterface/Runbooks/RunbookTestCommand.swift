@@ -40,12 +40,43 @@ package struct RunbookTestCommand: LocalCommand {
         }
         findings += files.flatMap { lint.findings($0) }
         if arguments.flag("coverage") {
-            let shipped = Set(library.entries.filter { $0.file.path.contains("/usr/") || $0.file.path.contains("runbooks/") }.map(\.name))
+            let tested = runbooksUnderTest(library: library, files: files, arguments: arguments)
             let names = Dictionary(library.entries.map { ($0.name, $0.file.path) }) { first, _ in first }
-            findings += Coverage(library: loaded, tests: files, shipped: shipped, file: { names[$0] ?? $0 }).findings
+            findings +=
+                Coverage(
+                    library: loaded.filter { tested.contains($0.key) }, tests: files, isStrict: arguments.flag("strict"),
+                    file: { names[$0] ?? $0 }
+                ).findings
         }
         let reports = await reports(files, TestRunner(library: loaded, loadState: load), arguments, terminal)
+        guard !reports.isEmpty || findings.contains(where: { $0.severity == .error }) else {
+            throw BastionError(
+                .notFound, "no test case was run on the \(arguments.text("on") ?? "simulator")",
+                hint: arguments.text("only") != nil && files.isEmpty
+                    ? "check the name given with --only" : "--on sandbox runs the cases that say `on: sandbox`; the default runs the others"
+            )
+        }
         return try outcome(reports, findings, arguments)
+    }
+
+    /// The runbooks that the test files name, and those in the directories given. Other installed runbooks can only be called.
+    private func runbooksUnderTest(library: RunbookLibrary, files: [TestFile], arguments: ParsedArguments) -> Set<String> {
+        if let only = arguments.text("only") { return [only] }
+        let paths = arguments.list("paths")
+        let directories =
+            paths.isEmpty
+            ? files.map { Self.runbookDirectory(of: $0.file) }
+            : paths.filter { !$0.hasSuffix(".yaml") }.map { Self.runbookDirectory(of: $0) }
+        let present = Set(directories.flatMap(sources.list))
+        return Set(files.map(\.runbook.value) + library.entries.map(\.name).filter { present.contains("\($0).yaml") })
+    }
+
+    /// `site`, for each of `site`, `site/tests` and `site/tests/x.test.yaml`.
+    private static func runbookDirectory(of path: String) -> String {
+        var parts = path.split(separator: "/")
+        if path.hasSuffix(".yaml") { parts.removeLast() }
+        if parts.last == "tests" { parts.removeLast() }
+        return path.hasPrefix("/") ? "/" + parts.joined(separator: "/") : parts.isEmpty ? "." : parts.joined(separator: "/")
     }
 
     private func reports(
@@ -83,10 +114,11 @@ package struct RunbookTestCommand: LocalCommand {
             exitStatus: status)
     }
 
-    /// A directory that is given holds runbooks as well.
+    /// Runbooks are also looked for in and beside the paths given.
     private func searched(_ arguments: ParsedArguments) -> RunbookSources {
         var sources = sources
-        sources.prefer(arguments.list("paths").filter { !$0.hasSuffix(".yaml") })
+        let paths = arguments.list("paths")
+        sources.prefer(paths.filter { !$0.hasSuffix(".yaml") } + paths.map { Self.runbookDirectory(of: $0) })
         return sources.searching(arguments)
     }
 
@@ -133,7 +165,7 @@ extension RunbookLibrary {
         var loaded: [String: LoadedRunbook] = [:]
         for entry in entries where !entry.file.hasErrors {
             guard let runbook = entry.file.runbook else { continue }
-            loaded[entry.name] = LoadedRunbook(runbook: runbook, sha256: SHA256.hex(entry.file.bytes))
+            loaded[entry.name] = LoadedRunbook(runbook: runbook, sha256: SHA256.hex(entry.file.bytes), source: entry.file.bytes)
         }
         return loaded
     }

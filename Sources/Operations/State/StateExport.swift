@@ -4,6 +4,7 @@ import ClusterModel
 package enum StateExportOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var redact: Bool?
+        package var keepNames: Bool?
     }
 
     package static let definition = OperationDefinition(
@@ -11,13 +12,15 @@ package enum StateExportOperation: CatalogueOperation {
         discussion:
             "With -o json the document is `data`. --redact gives nodes, addresses and the cluster other names, the same everywhere.",
         parameters: [
-            ParameterDefinition(name: "redact", kind: .flag, help: "replace names and addresses")
+            ParameterDefinition(name: "redact", kind: .flag, help: "replace names and addresses"),
+            ParameterDefinition(
+                name: "keep_names", kind: .flag, help: "with --redact: keep node names, so that runbook parameters still match"),
         ],
         examples: ["pgbastion state export -o json", "pgbastion state export --redact -o json"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> StateDocument {
         let document = StateDocument(await context.gateway.view())
-        return input.redact == true ? try StateRedaction(document).applied(to: document) : document
+        return input.redact == true ? try StateRedaction(document, keepsNodeNames: input.keepNames == true).applied(to: document) : document
     }
 }
 

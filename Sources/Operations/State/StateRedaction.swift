@@ -4,12 +4,12 @@ import ClusterModel
 struct StateRedaction {
     private var replacements: [String: String] = [:]
 
-    init(_ document: StateDocument) {
+    init(_ document: StateDocument, keepsNodeNames: Bool) {
         for (position, node) in document.nodes.sorted(by: { $0.name < $1.name }).enumerated() {
-            replacements[node.name.rawValue] = "member\(position + 1)"
-            replacements[node.name.slotName] = "member\(position + 1)"
+            replacements[node.name.rawValue] = keepsNodeNames ? node.name.rawValue : "member\(position + 1)"
+            replacements[node.name.slotName] = keepsNodeNames ? node.name.slotName : "member\(position + 1)"
             // RFC 5737: addresses for documentation.
-            replacements[node.address] = "192.0.2.\(position + 1)"
+            if !keepsNodeNames || node.address != node.name.rawValue { replacements[node.address] = "192.0.2.\(position + 1)" }
         }
         if let address = document.vip.address { replacements[address] = "192.0.2.100" }
         if replacements[document.cluster.name] == nil { replacements[document.cluster.name] = "cluster" }

@@ -77,11 +77,12 @@ struct LintRules {
         findings.note(.requires, at: requires.at, "the runbook is for \(requires.value), this is pgbastion \(own)")
     }
 
+    /// Only with `--guide`: a site's own runbooks need not belong to any guide.
     private func guide() {
+        guard let anchors = environment.anchors else { return }
         if runbook.metadata.guide.isEmpty {
             findings.note(.noGuide, at: runbook.metadata.name.at, "`metadata.guide` names no procedure of the operations guide")
         }
-        guard let anchors = environment.anchors else { return }
         for anchor in runbook.metadata.guide where !anchors.contains(anchor.value) {
             findings.note(
                 .unknownAnchor, at: anchor.at, "the guide has no anchor '\(Excerpt.of(anchor.value))'",

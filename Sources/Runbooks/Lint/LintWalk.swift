@@ -58,9 +58,11 @@ struct LintWalk {
         case .call(let call): check(call)
         }
         // Its own outputs are there when it is checked and undone.
-        note(step)
+        finished.insert(step.id.value)
         if let expect = step.expect { check(expect) }
         if case .run(let call)? = step.undo?.value { check(call, isSandbox: false) }
+        finished.remove(step.id.value)
+        note(step)
     }
 
     private mutating func note(_ step: RunbookStep) {

@@ -9,11 +9,14 @@ package struct RunPlan: Sendable, Hashable {
     /// 0 feasible; 3 a precondition blocks; 2 a postcondition fails or is unknown.
     package var exitStatus: Int32
 
+    /// Runs a read-only step against the real cluster.
+    package typealias LiveRead = @Sendable (StepRequest) async -> Result<JSONValue, BastionError>
+
     package static let formatVersion = "1.0"
 
     /// - Parameter order: Its mode and journal are not looked at.
     package static func make(
-        _ order: RunOrder, state: JSONValue, contexts: [String: JSONValue] = [:], withTimes: Bool = false
+        _ order: RunOrder, state: JSONValue, contexts: [String: JSONValue] = [:], withTimes: Bool = false, liveRead: LiveRead? = nil
     ) async throws(BastionError) -> RunPlan {
         var order = order
         order.runID = "RUN-ID"
@@ -24,6 +27,7 @@ package struct RunPlan: Sendable, Hashable {
         order.stepwise = false
         let world = SimulatedWorld(state: state, contexts: contexts)
         world.isPlan = true
+        world.liveRead = liveRead
         let engine = RunEngine(order: order, world: world)
         let result: RunResult
         do throws(RunHalt) { result = try await engine.run() } catch {

@@ -9,6 +9,8 @@ package struct RunReport: Sendable {
     package var result: RunResult
     package var params: [String: JSONValue]
     package var overrides: [String]
+    /// What steps printed, by step and loop item.
+    package var printed: [String: String] = [:]
 
     package init(runbook: LoadedRunbook, result: RunResult, params: [String: JSONValue], overrides: [String]) {
         self.runbook = runbook
@@ -37,6 +39,7 @@ package struct RunReport: Sendable {
             ("failed_step", .optional(result.failure?.step)), ("message", .optional(result.failure?.message)),
             ("hint", .optional(result.failure?.hint)), ("undone", .array(result.undone.map { .string($0) })),
             ("remaining", .array(result.remaining.map(\.json))), ("warnings", .array(result.warnings.map { .string($0) })),
+            ("findings", .array(result.findings.map(\.json))),
         ])
     }
 
@@ -83,7 +86,17 @@ package struct RunReport: Sendable {
                 "- `\($0.step)`: \(RunReport.plain($0.what))" + ($0.command.map { "; take it back with `\($0)`" } ?? "")
             }
         }
-        return lines.joined(separator: "\n") + "\n"
+        return (lines + markdownResults).joined(separator: "\n") + "\n"
+    }
+
+    private var markdownResults: [String] {
+        let findings = result.findings.map { "- \(RunReport.plain($0.text))" + ($0.hint.map { ". Next: \(RunReport.plain($0))" } ?? "") }
+        var lines = findings.isEmpty ? [] : ["", "## Findings", ""] + findings
+        for key in result.steps.map({ RunFrame.key($0.path, $0.item) }) {
+            guard let text = printed[key] else { continue }
+            lines += ["", "## Output of `\(key)`", ""] + text.split(whereSeparator: \.isNewline).map { "    \($0)" }
+        }
+        return lines
     }
 
     /// Text on one line that means nothing to a reader of Markdown or HTML.
@@ -102,7 +115,7 @@ package struct RunReport: Sendable {
             let what = result.failure.map { "\($0.step): \($0.message)" } ?? result.status.rawValue
             lines.append(GitHubLine.error(title: runbook.name, message: what))
         }
-        lines += result.warnings.map { GitHubLine.warning(title: runbook.name, message: $0) }
+        lines += (result.warnings + result.findings.map(\.text)).map { GitHubLine.warning(title: runbook.name, message: $0) }
         lines.append("\(runbook.name): \(result.status.rawValue), exit \(result.exitStatus), \(result.steps.count) steps")
         return lines.joined(separator: "\n") + "\n"
     }

@@ -87,16 +87,7 @@ package final class RunEngine {
     }
 
     /// Hashes of every runbook that may be called, so that a change of one of them is seen as well.
-    private var calledHashes: JSONValue {
-        var names: Set<String> = []
-        var open = [order.main.runbook]
-        while let next = open.popLast() {
-            for name in next.calledRunbooks where names.insert(name).inserted {
-                if let called = order.library[name] { open.append(called.runbook) }
-            }
-        }
-        return .record(names.sorted().map { ($0, .optional(order.library[$0]?.sha256)) })
-    }
+    private var calledHashes: JSONValue { .record(order.calledNames.map { ($0, .optional(order.library[$0]?.sha256)) }) }
 
     private func acquireLock() async throws(RunStop) -> BastionError? {
         let state = try await freshState(nil)

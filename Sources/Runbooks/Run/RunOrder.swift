@@ -6,9 +6,12 @@ package struct LoadedRunbook: Sendable, Hashable {
     package var runbook: Runbook
     /// Of the file's bytes, hex.
     package var sha256: String
+    /// The file, which is kept with each run.
+    package var source: [UInt8]
     package var name: String { runbook.name }
 
-    package init(runbook: Runbook, sha256: String) {
+    package init(runbook: Runbook, sha256: String, source: [UInt8] = []) {
+        self.source = source
         self.runbook = runbook
         self.sha256 = sha256
     }
@@ -64,5 +67,17 @@ package struct RunOrder: Sendable {
         self.user = user
         self.host = host
         self.version = version
+    }
+
+    /// The runbooks that the run may call, directly or not, sorted by name.
+    package var calledNames: [String] {
+        var names: Set<String> = []
+        var open = [main.runbook]
+        while let next = open.popLast() {
+            for name in next.calledRunbooks where names.insert(name).inserted {
+                if let called = library[name] { open.append(called.runbook) }
+            }
+        }
+        return names.sorted()
     }
 }

@@ -73,7 +73,7 @@ extension SimulatedOperation {
             return .record([("address", state["vip.address"]), ("owner", state["vip.owner"])])
         },
         SimulatedOperation("upgrade-check") { state, call in
-            .record([("ready", .bool(true)), ("from", state["versions.min"]), ("to", .optional(call.text("to")))])
+            .record([("ready", .bool(true)), ("checks", .array([])), ("from", state["versions.min"]), ("to", .optional(call.text("to")))])
         },
         SimulatedOperation("doctor") { _, _ in .record([("ok", .bool(true))]) },
         SimulatedOperation("raft.status") { state, _ in

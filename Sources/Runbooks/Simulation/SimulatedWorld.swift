@@ -21,6 +21,8 @@ package final class SimulatedWorld: RunWorld {
     package var crashAtLine: Int?
     /// Nothing is refused: a plan shows what the checks say instead.
     package var isPlan = false
+    /// Set for a plan of the live cluster.
+    var liveRead: RunPlan.LiveRead?
     package private(set) var calls: [SimulatedCall] = []
     private var lockHolder: String?
     /// The documents before the present step.
@@ -96,11 +98,26 @@ package final class SimulatedWorld: RunWorld {
         }
     }
 
-    package func call(_ request: StepRequest) -> Result<JSONValue, BastionError> {
+    package func call(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
         if let known = keys[request.key] { return known }
+        if let liveRead, canReadLive(request) {
+            let answer = await liveRead(request)
+            if case .success(let output) = answer { calls.append(SimulatedCall(request: request, output: output, changes: [], checks: [])) }
+            return answer
+        }
         let outcome = perform(request)
         keys[request.key] = outcome
         return outcome
+    }
+
+    /// The real cluster can answer only until the plan has simulated a change. Steps that wait or leave traces are never run.
+    private func canReadLive(_ request: StepRequest) -> Bool {
+        guard !request.isMutating, request.invocation.arguments.unknownReasonInside == nil,
+            !executions.contains(where: { $0.isMutating || $0.operation == "manual" })
+        else { return false }
+        let operation = request.invocation.operation
+        guard RunEngine.isLocal(operation) else { return operation != "wait" }
+        return ["backup.list", "backup.show", "backup.diff", "backup.verify"].contains(operation) && !request.invocation.flag("quarantine")
     }
 
     private func perform(_ request: StepRequest) -> Result<JSONValue, BastionError> {

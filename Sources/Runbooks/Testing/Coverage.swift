@@ -5,15 +5,15 @@ import Operations
 package struct Coverage {
     package var library: [String: LoadedRunbook]
     package var tests: [TestFile]
-    /// Names of the runbooks that the package ships: their gaps are errors.
-    package var shipped: Set<String>
+    /// Gaps are errors instead of warnings.
+    package var isStrict: Bool
     /// Path of a runbook's file, for diagnostics.
     package var file: (String) -> String
 
-    package init(library: [String: LoadedRunbook], tests: [TestFile], shipped: Set<String>, file: @escaping (String) -> String) {
+    package init(library: [String: LoadedRunbook], tests: [TestFile], isStrict: Bool, file: @escaping (String) -> String) {
         self.library = library
         self.tests = tests
-        self.shipped = shipped
+        self.isStrict = isStrict
         self.file = file
     }
 
@@ -61,7 +61,7 @@ package struct Coverage {
         }
         return gaps.map { at, message in
             var finding = RunbookDiagnostic(.coverage, file: file(runbook.name), at: at, message)
-            finding.severity = shipped.contains(runbook.name) ? .error : .warning
+            finding.severity = isStrict ? .error : .warning
             return finding
         }
     }

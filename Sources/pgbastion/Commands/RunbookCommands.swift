@@ -11,7 +11,7 @@ enum RunbookCommandList {
         [
             RunbookPlanCommand(), RunbookRunCommand(), RunbookGoOnCommand(definition: .runbookResume),
             RunbookGoOnCommand(definition: .runbookRollback), RunbookGoOnCommand(definition: .runbookAbort), RunbookStatusCommand(),
-            RunbookHistoryCommand(), RunbookUnlockCommand(), test,
+            RunbookHistoryCommand(), RunbookExportCommand(), RunbookUnlockCommand(), test,
         ]
 
     private static let test = RunbookTestCommand(
@@ -111,8 +111,11 @@ private struct RunbookSession {
     }
 
     func outcome(_ finished: RunbookRunner.Finished) throws(BastionError) -> OperationResult {
+        var finished = finished
+        let findings = finished.result.findings
+        if arguments.flag("fail_on_findings"), finished.result.exitStatus == 0, !findings.isEmpty { finished.report.result.exitStatus = 2 }
         for report in try reports() { try RunbookCommandList.writeReport(finished.report.text(report.format), report.path, terminal) }
-        let result = finished.result
+        let result = finished.report.result
         var lines = ["\(finished.report.runbook.name): \(result.status.rawValue)"]
         if let failure = result.failure {
             lines.append("  \(failure.step): \(failure.message)")
@@ -121,7 +124,15 @@ private struct RunbookSession {
         lines += result.remaining.map {
             "  remains: \($0.step)\($0.item.map { "[\($0)]" } ?? ""): \($0.what)" + ($0.command.map { "; `\($0)`" } ?? "")
         }
-        for warning in result.warnings { terminal.note("Warning: \(warning)") }
+        if !findings.isEmpty {
+            lines.append("findings:")
+            lines += findings.flatMap { ["  \($0.text)"] + ($0.hint.map { ["    next: \($0)"] } ?? []) }
+        } else if result.status == .succeeded, result.steps.contains(where: { $0.operation == "doctor" }) {
+            lines.append("no findings")
+        }
+        for warning in result.warnings where !findings.contains(where: { warning.hasSuffix($0.message) }) {
+            terminal.note("Warning: \(warning)")
+        }
         return OperationResult(
             text: lines.map(VisibleText.line).joined(separator: "\n"), data: finished.report.json, names: [result.runID],
             exitStatus: result.exitStatus)
@@ -144,12 +155,7 @@ struct RunbookPlanCommand: ConnectedLocalCommand {
         let library = try session.library()
         let runbook = try library.requireLoaded(arguments.text("name") ?? "")
         let runner = try session.runner(library)
-        let state: JSONValue
-        if source == "live" {
-            state = try await runner.liveState(runbook)
-        } else {
-            state = try StateSource.document(source, RunbookFiles.sources)
-        }
+        let state = source == "live" ? nil : try StateSource.document(source, RunbookFiles.sources)
         let plan = try await runner.plan(runbook, given: try session.given(), state: state, withTimes: arguments.flag("timestamps"))
         if let path = arguments.text("out") {
             try RunbookCommandList.writeReport(String(decoding: plan.document.bytes, as: UTF8.self) + "\n", path, session.terminal)
@@ -235,7 +241,9 @@ struct RunbookStatusCommand: ConnectedLocalCommand {
         let runner = try session.runner(try session.library())
         let runs = try await runner.history()
         let holder = await runner.lockHolder()
-        guard let wanted = arguments.text("run") ?? runs.first(where: { $0.id == holder })?.id ?? runs.first?.id else { return OperationResult(text: "there were no runs") }
+        guard let wanted = arguments.text("run") ?? runs.first(where: { $0.id == holder })?.id ?? runs.first?.id else {
+            return OperationResult(text: "there were no runs")
+        }
         guard let run = runs.first(where: { $0.id == wanted }) else {
             throw BastionError(.notFound, "there is no run \"\(wanted)\"", hint: NameSuggestion.hint(for: wanted, among: runs.map(\.id)))
         }
@@ -261,6 +269,20 @@ struct RunbookHistoryCommand: ConnectedLocalCommand {
         return OperationResult(
             text: runs.isEmpty ? "there were no runs" : table.text,
             data: .record([("runs", try JSONText.value(of: runs))]), names: runs.map(\.id))
+    }
+}
+
+/// `pgbastion runbook export RUN`
+struct RunbookExportCommand: ConnectedLocalCommand {
+    let definition: OperationDefinition = .runbookExport
+    var surroundings: ClientSurroundings?
+
+    func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
+        let session = RunbookSession(arguments: arguments, terminal: terminal, surroundings: surroundings)
+        let run = arguments.text("run") ?? ""
+        let path = arguments.text("out") ?? "\(run).tar.gz"
+        guard path != "-" else { throw BastionError(.usage, "--out needs a file name; standard output is not supported") }
+        return try await session.runner(try session.library()).export(run, to: path)
     }
 }
 

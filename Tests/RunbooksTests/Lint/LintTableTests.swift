@@ -146,7 +146,7 @@ struct LintTableTests {
         let before = mistake.text[..<mark]
         let line = before.count { $0 == "\n" } + 1
         let column = (before.split(separator: "\n", omittingEmptySubsequences: false).last?.unicodeScalars.count ?? 0) + 1
-        let found = LintSupport.lint(mistake.text.replacing("«", with: ""))
+        let found = LintSupport.lint(mistake.text.replacing("«", with: ""), anchors: ["#x"])
         let shown = found.map { DiagnosticText.text($0) }.joined(separator: "\n")
         let hit = found.first { $0.rule == mistake.rule && $0.at.start == TextPosition(line: line, column: column) }
         #expect(hit != nil, "\(mistake.rule.rawValue) at \(line):\(column) expected, found:\n\(shown)")
