@@ -5,8 +5,9 @@ metadata:
   title: Add a node to the cluster
   guide: [ "#adding-a-node", "#additional-nodes" ]
   description: >-
-    The new node is configured and started already (`pgbastion config init --join`). It learns first and votes only when it has
-    caught up; its PostgreSQL is cloned if it cannot follow as it is. What fails takes it out again.
+    Configure and start the new node first (`pgbastion config init --join`). Unless it has already joined by itself, it is added as a
+    learner and becomes a voter once it has caught up. Its PostgreSQL is cloned if it cannot replicate as it is. On failure, a node
+    that this run added is removed again.
   risk: disruptive
   estimated: 30m
 parameters:
@@ -18,8 +19,16 @@ preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
   - { id: idle, check: no_operation_in_progress, hint: "See `pgbastion ops`." }
   - id: unused
-    check: node.unused
-    with: { name: "${params.node}", address: "${params.address}" }
+    that:
+      any:
+        - { check: node.unused, with: { name: "${params.node}", address: "${params.address}" } }
+        # It has joined by itself.
+        - path: "nodes[*]"
+          some:
+            name: { equals: "${params.node}" }
+            address: { equals: "${params.address}" }
+            raft.reachable: { equals: true }
+            role: { not_equals: primary }
     recheck: false
     hint: "A member has this name or address: see `pgbastion peers`; for a lost member use the runbook rejoin-node."
   - id: reachable
@@ -36,15 +45,20 @@ steps:
   - id: add
     run: peer.add
     with: { name: "${params.node}", address: "${params.address}", learner: true }
+    skip_if: { path: "nodes[*]", some: { name: { equals: "${params.node}" }, raft.suffrage: { in: [ voter, learner ] } } }
     retry: { attempts: 3, delay: 5s, on: [ unreachable, unavailable ] }
   - id: caught-up
     wait:
       until: { path: "nodes[name=${params.node}].raft.caught_up", equals: true }
       timeout: 10m
       stable_for: 2s
-  - { id: promote, run: peer.promote, with: { name: "${params.node}" }, undo: none }
+  - id: promote
+    run: peer.promote
+    with: { name: "${params.node}" }
+    skip_if: { path: "nodes[name=${params.node}].raft.suffrage", equals: voter }
+    undo: none
   - id: postgres-settles
-    title: A node with empty PostgreSQL data is cloned by itself
+    title: An empty data directory is cloned automatically
     wait:
       until:
         any:

@@ -2,7 +2,7 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: backup-now
-  title: Back the cluster's state up and verify the archive
+  title: Back up the cluster state and verify the backup
   guide:
     - "#backup-strategy"
     - "#option-1-filesystem-backup-recommended"
@@ -10,22 +10,22 @@ metadata:
     - "#automated-backup-script"
     - "#what-backups-do-not-include"
   description: >-
-    A consistent copy of the consensus state, without stopping anything. It holds no PostgreSQL data, no WAL and no secrets.
+    Takes a consistent backup of the Raft state without downtime. It contains no PostgreSQL data and no WAL.
   risk: reversible
   estimated: 10s
 parameters:
-  - { name: series, type: string, default: default, prompt: Series of the archive }
+  - { name: series, type: string, default: default, prompt: Backup series }
   - { name: labels, type: string, default: made-by=backup-now, prompt: "A label, KEY=VALUE" }
 timeout: 15m
 preconditions:
   - id: digests-agree
-    # Nobody may have compared them yet: the backup itself does, and refuses when they differ.
+    # They may not have been compared yet: the backup itself does, and refuses when they differ.
     that:
       any:
         - { check: digest.agrees }
         - { path: raft.digest_agreement, equals: unknown }
     message: "the nodes have different states"
-    hint: "See `pgbastion raft digest`; `pgbastion node reset` and the runbook rejoin-node replace the odd one."
+    hint: "See `pgbastion raft digest`; `pgbastion node reset` and the runbook rejoin-node replace the node that differs."
   - { id: writable, check: backup.writable, hint: "See `pgbastion doctor backup`." }
 steps:
   - id: create

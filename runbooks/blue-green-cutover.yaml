@@ -2,7 +2,7 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: blue-green-cutover
-  title: Move to a second cluster that follows this one
+  title: Cut over to a standby cluster
   guide: [ "#blue-green-upgrade-zero-downtime", "#upgrading-pgbastion" ]
   description: >-
     Run it against the old cluster; new_context names the new one (`pgbastion context add`), whose primary streams from the old
@@ -57,7 +57,7 @@ steps:
     run: node.fence
     with: { node: "${vars.old_primary}" }
   - id: last-record
-    title: The new cluster has the last record of the old one
+    title: Wait until the new cluster has replayed all WAL
     context: "${params.new_context}"
     wait:
       until: { path: standby.lag_bytes, lte: 0B }

@@ -2,11 +2,10 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: bootstrap-first-node
-  title: Make the first node of a new cluster
+  title: Bootstrap the first node of a new cluster
   guide: [ "#cluster-bootstrap", "#first-node-bootstrap" ]
   description: >-
-    Run it on the machine itself. The way back is by hand, as nothing depends on the node yet: stop the service there and run
-    `pgbastion node reset`.
+    Run it on the node itself. To undo it, stop the service and run `pgbastion node reset`.
   risk: reversible
   scope: offline
   estimated: 2m
@@ -20,9 +19,9 @@ preconditions:
       any:
         - { path: local.config_valid, exists: false }
         - { check: config.valid }
-    message: "the configuration file is there and has errors"
+    message: "the configuration file has errors"
     hint: "Run `pgbastion config validate`."
-  - { id: data-dir-empty, check: data_dir.empty, recheck: false, hint: "The node has consensus data already: `pgbastion node reset` moves it aside." }
+  - { id: data-dir-empty, check: data_dir.empty, recheck: false, hint: "The node has Raft state already: `pgbastion node reset` moves it aside." }
   - { id: ports-free, check: ports.free, recheck: false, hint: "Another program uses a port of the configuration: `pgbastion doctor --pre network`." }
   - { id: no-cluster, check: no_cluster_answers, recheck: false, hint: "A cluster answers: add this node to it with the runbook add-node." }
 steps:

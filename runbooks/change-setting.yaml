@@ -2,11 +2,11 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: change-setting
-  title: Change a setting of PostgreSQL everywhere, with the restarts that it needs
+  title: Change a PostgreSQL setting on all nodes, with a rolling restart if needed
   guide: "#graceful-switchover"
   description: >-
-    PostgreSQL checks the value, every node takes it, and servers that need a restart for it get one after the other: the replicas
-    first, then one of them becomes the primary. Nothing is restarted for a setting that needs no restart.
+    PostgreSQL validates the value and every node applies it. If the setting requires a restart, the replicas restart one at a time,
+    and then one of them becomes the primary.
   risk: disruptive
   estimated: 5m
 parameters:
@@ -21,7 +21,7 @@ steps:
     with: { settings: [ "${params.setting}" ] }
     undo: none
   - id: restart
-    title: Restart what waits for it, one server after the other
+    title: Restart the servers with a pending restart, one at a time
     run: node.restart
     with: { pending: true }
     timeout: 30m

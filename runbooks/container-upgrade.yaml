@@ -5,7 +5,7 @@ metadata:
   title: Upgrade containers node by node
   guide: "#dockercontainer-upgrades"
   description: >-
-    A container takes PostgreSQL down with it. So the primary moves away before its container is replaced, and its node goes last.
+    Stopping a container also stops its PostgreSQL, so the primary's container is replaced last, after a switchover.
   risk: disruptive
   estimated: 20m
 parameters:
@@ -18,7 +18,7 @@ preconditions:
   - { id: healthy, check: cluster.healthy, hint: "Run `pgbastion doctor`." }
   - { id: not-paused, check: not_paused, hint: "Run `pgbastion resume` first." }
   - { id: idle, check: no_operation_in_progress, hint: "See `pgbastion ops`." }
-  - { id: spare-voter, check: raft.failures_tolerated, hint: "A restart would cost the quorum. Add a node first." }
+  - { id: spare-voter, check: raft.failures_tolerated, hint: "A restart would lose the quorum. Add a node first." }
   - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, hint: "Run `pgbastion upgrade-check`." }
 steps:
   - id: checklist

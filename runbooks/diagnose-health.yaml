@@ -4,7 +4,8 @@ metadata:
   name: diagnose-health
   title: Find out why a node's health checks fail
   guide: "#health-check-failures"
-  description: Reads only. Shows what the doctor finds about PostgreSQL and the configuration of the node, and its last checks.
+  description: >-
+    Read-only. Runs the PostgreSQL and configuration checks of doctor on the node and shows its recent health checks.
   risk: read
   estimated: 10s
 parameters:

@@ -4,7 +4,8 @@ metadata:
   name: diagnose-lag
   title: Find out why a replica is behind
   guide: "#high-replication-lag"
-  description: Reads only. Shows lag and positions of every replica, the slots with the WAL they retain, and what the doctor finds.
+  description: >-
+    Read-only. Shows the lag and LSNs of every replica and the WAL that each slot retains, and runs the replication checks of doctor.
   risk: read
   estimated: 10s
 parameters:

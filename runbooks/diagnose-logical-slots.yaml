@@ -2,11 +2,11 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: diagnose-logical-slots
-  title: Find out whether the readers of changes would go on with a replica
+  title: Check whether logical replication consumers would survive a failover to a replica
   guide: "#high-replication-lag"
   description: >-
-    Reads only. Shows the slots of every node and where each logical one is ready, asks whether the given replica has all of them, and what
-    the doctor finds. A new slot needs half a minute and a restart of the replica; a switchover brings it at once.
+    Read-only. Shows the slots of every node and checks that the replica has a usable copy of each logical slot. Copying a new slot
+    takes half a minute and a restart of the replica; a switchover copies it immediately.
   risk: read
   estimated: 10s
 parameters:
@@ -16,6 +16,6 @@ steps:
   - id: ready
     assert:
       that: { check: replica.has_logical_slots, with: { node: "${params.node}" } }
-      message: "${params.node} lacks logical slots: their consumers would not go on there"
+      message: "${params.node} lacks logical slots: their consumers could not continue there; wait until the slots are copied, or use a switchover"
     on_failure: continue
   - { id: examine, run: doctor, with: { categories: [ replication ], node: "${params.node}" }, on_failure: continue }

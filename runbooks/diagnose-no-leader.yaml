@@ -2,11 +2,11 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: diagnose-no-leader
-  title: Find out why the cluster has no leader
+  title: Find out why the cluster has no Raft leader
   guide: "#raft-not-electing-leader"
   description: >-
-    Reads only, and works without a quorum and without a daemon. Its advice is to wait when a majority of the voters answers, and
-    the runbook recover-lost-quorum when they are gone for good.
+    Read-only; works without a quorum or a daemon. Wait if a majority of the voters is reachable. Use the runbook recover-lost-quorum
+    only if the majority is permanently lost.
   risk: read
   scope: offline
   estimated: 20s
@@ -18,7 +18,7 @@ steps:
     assert:
       that: { path: raft.has_quorum, equals: true }
       message: >-
-        No quorum: ${state.raft.voters_reachable} of ${state.raft.voters} voters answer, term ${state.raft.term}, commit index
-        ${state.raft.commit_index}. Bring the others back if they can come back: then nothing else is needed. Only if they are gone
-        for good, use the runbook recover-lost-quorum.
+        No quorum: ${state.raft.voters_reachable} of ${state.raft.voters} voters are reachable, term ${state.raft.term}, commit index
+        ${state.raft.commit_index}. Restart the missing nodes if you can; nothing else is needed then. Only if they are
+        permanently lost, use the runbook recover-lost-quorum.
     on_failure: continue

@@ -2,9 +2,10 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: diagnose-vip
-  title: Find out why the virtual address is not where it should be
+  title: Find out why the virtual IP is not on the primary
   guide: "#vip-not-assigned"
-  description: Shows the owner and what the doctor finds; announces the address again when asked to.
+  description: >-
+    Shows which node holds the virtual IP and runs the VIP checks of doctor. With reassert, announces the address again.
   risk: disruptive
   estimated: 20s
 parameters:
@@ -24,5 +25,5 @@ postconditions:
   - id: address-in-place
     that: { path: vip.consistent, equals: true }
     level: warn
-    message: "the virtual address is not where it should be"
+    message: "the virtual IP is not where it should be"
     hint: "See `pgbastion vip`."

@@ -5,20 +5,20 @@ metadata:
   title: Fence the old primary and promote a replica
   guide: "#manual-failover"
   description: >-
-    For a primary that is gone while nobody was promoted, because automatic failover is paused or refuses. The old primary is
-    proven fenced before the promotion starts. With a primary that answers, use the runbook switchover.
+    For a failed primary that was not replaced because automatic failover is paused or was refused. The old primary is proven fenced
+    before the promotion starts. If the primary is reachable, use the runbook switchover.
   risk: destructive
   estimated: 1m
 parameters:
   - { name: target, type: node, required: true, prompt: Replica to promote, where: { role: { not_equals: primary } } }
-  - { name: allow_data_loss, type: bytes, default: 0B, prompt: How much may be lost }
+  - { name: allow_data_loss, type: bytes, default: 0B, prompt: Maximum amount of WAL that may be lost }
 timeout: 30m
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
   - id: primary-gone
     check: primary.unreachable
     overridable: true
-    hint: "The primary answers: use the runbook switchover, which loses nothing and cuts no session."
+    hint: "The primary is reachable: use the runbook switchover, which loses no data."
   - { id: target-replica, check: node.is_replica, with: { node: "${params.target}" }, hint: "Choose a replica: `pgbastion status`." }
   - id: target-healthy
     # Without a primary nobody streams, and so no replica is healthy: it must answer.
@@ -28,7 +28,7 @@ preconditions:
         - all:
             - { path: "nodes[name=${params.target}].reachable", equals: true }
             - { path: "nodes[name=${params.target}].state", in: [ streaming, catching_up, running ] }
-    message: "${params.target} does not run"
+    message: "${params.target} is not running"
     hint: "See `pgbastion health ${params.target}`."
   - id: target-close-enough
     # Nobody measures a lag when the primary is gone: then positions are compared, and the operation itself refuses when more

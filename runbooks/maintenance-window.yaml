@@ -2,16 +2,16 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: maintenance-window
-  title: Work on the cluster while nobody is promoted
+  title: Pause automatic failover for maintenance
   guide: "#pausing-auto-failover"
   description: >-
-    Automatic failover is off until the work is acknowledged, or until the window ends by itself. It is on again in every case,
-    also when the run fails or is aborted.
+    Automatic failover is paused until the work is acknowledged or the window expires, and is resumed even if the run fails or is
+    aborted. Commands such as drain, restart and switchover work during the window.
   risk: reversible
   estimated: 2h
 parameters:
-  - { name: duration, type: duration, default: 2h, min: 1m, max: 7d, prompt: The window ends by itself after }
-  - { name: reason, type: string, default: maintenance, prompt: What is done }
+  - { name: duration, type: duration, default: 2h, min: 1m, max: 7d, prompt: Maximum length of the window }
+  - { name: reason, type: string, default: maintenance, prompt: Reason for the maintenance }
 timeout: 8d
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }

@@ -4,18 +4,31 @@ metadata:
   name: pre-upgrade
   title: Check and back up before an upgrade
   guide: [ "#pre-upgrade-checklist", "#version-compatibility" ]
-  description: One archive is enough, whichever node makes it - it holds the state of the whole cluster.
+  description: >-
+    With binary, the new program is asked whether it supports this cluster's configuration, state and protocol. Without it, only the
+    cluster and the version numbers are checked. One backup is enough, because it holds the state of the whole cluster.
   risk: reversible
   estimated: 30s
 parameters:
   - { name: to, type: version, required: true, prompt: Version to install }
+  - { name: binary, type: path, prompt: Absolute path of the new pgbastion binary on this machine }
 timeout: 15m
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
+  - id: binary-given
+    that: { value: "${params.binary}", exists: true }
+    level: warn
+    message: "compatibility with ${params.to} is judged by version number only"
+    hint: "Pass -p binary=PATH to check the new program itself."
 steps:
-  - { id: check, run: upgrade-check, with: { to: "${params.to}" } }
+  - { id: check, run: upgrade-check, when: { value: "${params.binary}", exists: false } }
+  - id: check-binary
+    run: upgrade-check
+    with: { to: "${params.to}", binary: "${params.binary}" }
+    when: { value: "${params.binary}", exists: true }
+    expect: { value: "${steps.check-binary.checks}", none: { result: { equals: fail }, severity: { equals: error } } }
   - { id: backup, run: backup.create, with: { series: pre-upgrade }, undo: none }
   - { id: verify, run: backup.verify, with: { archive: [ "${steps.backup.id}" ], level: full } }
 postconditions:
-  - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, hint: "Run `pgbastion upgrade-check --to ${params.to}`." }
+  - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, hint: "Run `pgbastion upgrade-check`." }
   - { id: backup-fresh, check: backup.fresh, with: { max_age: 1h } }

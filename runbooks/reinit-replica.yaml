@@ -2,17 +2,17 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: reinit-replica
-  title: Replace the PostgreSQL data of a replica
+  title: Re-clone or rewind a replica
   guide: [ "#scenario-primary-data-corruption", "#high-replication-lag" ]
   description: >-
-    The node is taken out of routing, its data is rewound or cloned into a new directory, and it streams before it is back. The
-    old directory stays aside until then; a clone that fails puts it back.
+    The node is drained, rewound or cloned into a new directory, and undrained once it is streaming. The old data directory is kept
+    until then, and is restored if the clone fails.
   risk: disruptive
   estimated: 30m
 parameters:
   - { name: node, type: node, required: true, prompt: Replica to clone again, where: { role: { not_equals: witness } } }
   - { name: from, type: node, prompt: Node to copy from (default is the primary) }
-  - { name: method, type: enum, values: [ auto, rewind, basebackup ], default: auto, prompt: How the data comes }
+  - { name: method, type: enum, values: [ auto, rewind, basebackup ], default: auto, prompt: Copy method }
 timeout: 14h
 on_failure: rollback
 preconditions:
@@ -34,7 +34,7 @@ preconditions:
       any:
         - { check: disk.room_for_clone, with: { node: "${params.node}" } }
         - { path: "nodes[name=${params.node}].data_free_bytes", exists: false }
-    hint: "The old data stays aside while the new comes: free space on ${params.node}."
+    hint: "The old data is kept during the clone: free space on ${params.node}."
 steps:
   - { id: drain, run: node.drain, with: { node: "${params.node}" }, timeout: 2m }
   - id: clone

@@ -2,17 +2,17 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: remove-node
-  title: Remove a node from the cluster for good
+  title: Remove a node from the cluster permanently
   guide: "#removing-a-node"
   description: >-
-    Its sessions end first, then it leaves the consensus and its replication slots are dropped. Its state is refused when it comes
-    back. A node that is the primary needs switch_to.
+    The node is drained and removed from the Raft group, and its replication slots are dropped. It cannot rejoin with its old Raft
+    state. Removing the primary requires switch_to.
   risk: destructive
   estimated: 5m
 parameters:
   - { name: node, type: node, required: true, prompt: Node to remove, where: { raft.suffrage: { not_equals: none } } }
   - { name: switch_to, type: node, prompt: New primary if the node is the primary, where: { role: { equals: replica } } }
-  - { name: wipe, type: boolean, default: false, prompt: Move its consensus data aside too }
+  - { name: wipe, type: boolean, default: false, prompt: Move its Raft state aside too }
 timeout: 2h
 on_failure: rollback
 preconditions:
@@ -28,7 +28,7 @@ preconditions:
   - id: removal-safe
     check: membership.removal_safe
     with: { node: "${params.node}" }
-    hint: "The voters left would have no quorum: bring the others back first (`pgbastion peers`)."
+    hint: "The remaining voters would have no quorum: bring the others back first (`pgbastion peers`)."
 steps:
   - id: move
     call: { runbook: switchover, params: { target: "${params.switch_to}" } }
@@ -42,14 +42,15 @@ steps:
     point_of_no_return: true
   - id: stop
     manual:
-      instructions: "On ${params.node}: `systemctl stop pgbastion`, and its PostgreSQL if it still runs."
-      done_when: { path: "nodes[*]", none: { name: { equals: "${params.node}" }, reachable: { equals: true } } }
-      timeout: 30m
+      # The cluster no longer sees a removed node, so only the operator can confirm this.
+      instructions: >-
+        On ${params.node}: `systemctl stop pgbastion`, `systemctl disable pgbastion`, and stop PostgreSQL with
+        `fuser -k -TERM /var/lib/pgbastion/guard/LOCK` (the file is under node.state_dir). Then, or if the machine is gone,
+        acknowledge: `pgbastion runbook resume ${run.id} --ack stop`.
       simulate: [ { path: "nodes[name=${params.node}]", remove: true } ]
       sandbox: [ { run: sandbox.crash, with: { node: "${params.node}" } } ]
-    on_failure: continue
   - id: slots-dropped
-    title: A slot can be dropped when nobody streams from it any more
+    title: Wait until its replication slots are dropped
     wait:
       until: { path: "nodes[*].slots[*]", none: { name: { equals: "${params.node}" } } }
       timeout: 2m
@@ -58,7 +59,7 @@ steps:
     when: { value: "${params.wipe}", equals: true }
     confirm:
       type: "${params.node}"
-      message: "The consensus data of ${params.node} is moved aside. Its PostgreSQL data stays."
+      message: "The Raft state of ${params.node} is moved aside. Its PostgreSQL data stays."
   - id: wipe
     when: { value: "${params.wipe}", equals: true }
     manual:

@@ -2,11 +2,11 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: reporting-replica
-  title: Give a replica to reports
+  title: Dedicate a replica to reporting
   guide: "#high-replication-lag"
   description: >-
-    Long queries may hold up replay on the node: it does not take over any more, no commit waits for it, and the replica port leads
-    elsewhere. Reports connect to its own PostgreSQL. Taken back with `pgbastion node tag NODE nofailover- nosync- noloadbalance-`.
+    Long queries may delay WAL replay, so the node is excluded from failover, synchronous replication and load balancing. Reports
+    connect to its PostgreSQL directly. Undo with `pgbastion node tag NODE nofailover- nosync- noloadbalance-`.
   risk: reversible
   estimated: 1m
 parameters:
@@ -25,7 +25,7 @@ steps:
     run: node.tag
     with: { node: "${params.node}", tags: [ nofailover=true, nosync=true, noloadbalance=true ] }
   - id: unawaited
-    title: No commit waits for it any more
+    title: Wait until it is no longer a synchronous standby
     wait:
       until: { path: "nodes[name=${params.node}].sync", in: [ async, none ] }
       timeout: 2m

@@ -5,8 +5,8 @@ metadata:
   title: Keep one of two writable servers and clone the other again
   guide: "#split-brain-detection"
   description: >-
-    What only the other server has is lost for the cluster; its data directory stays aside, so that rows can be taken out of it by
-    hand. Compare the timelines and positions before choosing.
+    Transactions that only the other server has are lost to the cluster. Its data directory is kept, so that rows can be recovered
+    manually. Compare timelines and LSNs before choosing.
   risk: destructive
   estimated: 30m
 parameters:

@@ -2,16 +2,16 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: rollback-node
-  title: Put the previous version of pgbastion back on one node
+  title: Downgrade pgbastion on one node
   guide: "#rollback-procedure"
   description: >-
-    PostgreSQL keeps running. If the older version cannot read today's state, the node needs the runbook rejoin-node instead; a
-    damaged consensus state too.
+    PostgreSQL keeps running. If the older version cannot read the current Raft state, or that state is damaged, use the runbook
+    rejoin-node instead.
   risk: disruptive
   estimated: 5m
 parameters:
-  - { name: node, type: node, required: true, prompt: Node to take back }
-  - { name: to, type: version, required: true, prompt: Version to put back }
+  - { name: node, type: node, required: true, prompt: Node to downgrade }
+  - { name: to, type: version, required: true, prompt: Version to install }
 timeout: 2h
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
@@ -33,7 +33,7 @@ steps:
     timeout: 2m
   - id: install
     manual:
-      instructions: "On ${params.node}: put pgbastion ${params.to} back, then `systemctl restart pgbastion`."
+      instructions: "On ${params.node}: install pgbastion ${params.to}, then `systemctl restart pgbastion`."
       done_when: { path: "nodes[name=${params.node}].version", equals: "${params.to}" }
       timeout: 1h
       simulate: [ { path: "nodes[name=${params.node}].version", set: "${params.to}" } ]

@@ -8,6 +8,7 @@ metadata:
   estimated: 15m
 parameters:
   - { name: to, type: version, required: true, prompt: Version to install }
+  - { name: binary, type: path, prompt: Absolute path of the new pgbastion binary on this machine }
 vars:
   first_primary: "${state.primary.name}"
 timeout: 4h
@@ -15,11 +16,17 @@ preconditions:
   - { id: healthy, check: cluster.healthy, hint: "Run `pgbastion doctor`." }
   - { id: not-paused, check: not_paused, hint: "Run `pgbastion resume` first." }
   - { id: idle, check: no_operation_in_progress, hint: "See `pgbastion ops`." }
-  - { id: spare-voter, check: raft.failures_tolerated, hint: "A restart would cost the quorum. Add a node first." }
+  - { id: spare-voter, check: raft.failures_tolerated, hint: "A restart would lose the quorum. Add a node first." }
   - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, hint: "Run `pgbastion upgrade-check`." }
+  - id: other-version
+    that: { path: "nodes[*]", some: { version: { not_equals: "${params.to}" } } }
+    level: warn
+    recheck: false
+    message: "every node already reports ${params.to}, so this run does not wait for any installation or restart"
+    hint: "To install another build of the same version, restart the daemons one by one in the order that `pgbastion upgrade-check` prints."
 steps:
   - id: checklist
-    call: { runbook: pre-upgrade, params: { to: "${params.to}" } }
+    call: { runbook: pre-upgrade, params: { to: "${params.to}", binary: "${params.binary}" } }
   - id: others
     title: Every node but the primary's, the Raft leader last
     for_each:
@@ -51,7 +58,7 @@ steps:
     when: { path: raft.leader, equals: "${vars.first_primary}" }
     undo: none
   - id: install-last
-    title: The restarting daemon asks for the restart hold itself; nobody is promoted meanwhile
+    title: Upgrade the primary's node; its restart hold suppresses failover
     manual:
       instructions: "On ${vars.first_primary}: install pgbastion ${params.to} first, only then `systemctl restart pgbastion`."
       done_when: { path: "nodes[name=${vars.first_primary}].version", equals: "${params.to}" }

@@ -10,6 +10,19 @@ cases:
       final:
         - { path: "nodes[name=node4].raft.suffrage", equals: voter }
         - { path: raft.voters, equals: 4 }
+  - name: a node that has joined by itself is only waited for
+    state: builtin:healthy-3
+    params: { node: node3, address: "10.0.1.3" }
+    expect: { status: succeeded, steps: [ caught-up, postgres-settles, follows ] }
+  - name: a failure does not remove a member that the run did not add
+    state: builtin:healthy-3
+    params: { node: node3, address: "10.0.1.3" }
+    faults: [ { step: follows, error: failed } ]
+    expect: { failed_step: follows, undone: [], final: [ { path: raft.voters, equals: 3 } ] }
+  - name: a member's name with another address is refused
+    state: builtin:healthy-3
+    params: { node: node3, address: "10.0.1.9" }
+    expect: { status: failed, exit: 3, failed_check: unused, steps: [] }
   - name: without a quorum nothing runs
     state: builtin:healthy-3
     patch: [ { path: raft.has_quorum, set: false } ]

@@ -9,6 +9,10 @@ cases:
       steps: [ check, backup, verify ]
       final:
         - { path: backup.age_seconds, lt: 1h }
+  - name: the new binary is checked before the backup
+    state: builtin:healthy-3
+    params: { to: "1.1.0", binary: /opt/new/pgbastion }
+    expect: { status: succeeded, steps: [ check-binary, backup, verify ] }
   - name: without a quorum nothing runs
     state: builtin:healthy-3
     patch: [ { path: raft.has_quorum, set: false } ]

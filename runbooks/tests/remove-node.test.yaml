@@ -10,6 +10,11 @@ cases:
       steps: [ drain, approve, remove, stop, slots-dropped ]
       final:
         - { path: raft.voters, equals: 2 }
+  - name: the run waits until the operator has stopped the node
+    state: builtin:healthy-3
+    params: { node: node3 }
+    answers: { approve: "yes", stop: later }
+    expect: { status: held, exit: 7, failed_step: stop }
   - name: a primary moves away first
     state: builtin:healthy-3
     params: { node: node1, switch_to: node2 }
