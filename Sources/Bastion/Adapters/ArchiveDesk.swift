@@ -88,8 +88,7 @@ final class ArchiveDesk: Sendable {
     private func snapshot(_ mode: ArchiveRequest.Mode, _ metadata: RequestMetadata) async throws(BastionError) -> ArchivedSnapshot {
         let id = "archive-\(UInt64.random(in: .min ... .max))"
         let marking = Mutex<BastionError?>(nil)
-        let task = Task {
-            guard mode == .linearizable else { return }
+        let proposeMark: @Sendable () async -> Void = { [self] in
             do throws(BastionError) {
                 var own = metadata
                 own.idempotencyKey = nil
@@ -107,9 +106,10 @@ final class ArchiveDesk: Sendable {
         let found = await withCheckedContinuation { continuation in
             waiting.withLock { $0[id] = continuation }
             driver.submit(mode == .stale ? .archiveNow(id: id) : .awaitArchive(id: id))
+            // Only now: a mark that is applied, or refused, before the waiter is registered would be missed.
+            if mode == .linearizable { Task { await proposeMark() } }
         }
         if let found { return found }
-        _ = await task.value
         throw marking.withLock { $0 }.map(Self.withoutLeader)
             ?? BastionError(
                 .timeout, "this node did not apply the mark in time", detail: "waited \(Self.markLimit.inSeconds) s",
