@@ -22,12 +22,21 @@ extension Terminal {
             interruption: awaitInterrupt, isTerminated: { wasTerminated.load(ordering: .relaxed) }, page: page)
     }
 
+    /// Why standard output could not be written, such as a full disk; nil if it could.
+    package static var outputFailure: String? {
+        let number = outputErrno.load(ordering: .relaxed)
+        return number == 0 ? nil : String(cString: strerror(number))
+    }
+
+    private static let outputErrno: Atomic<Int32> = Atomic(0)
+
     /// A reader that went away is no error of ours: what cannot be written is dropped.
     private static func writeAll(_ text: String, to descriptor: Int32) {
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
             let written = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
             if written < 0, errno == EINTR { continue }
+            if written < 0, descriptor == STDOUT_FILENO, errno != EPIPE { outputErrno.store(errno, ordering: .relaxed) }
             guard written > 0 else { return }
             rest = rest.dropFirst(written)
         }

@@ -43,6 +43,10 @@ enum Main {
                     }),
             ],
             connector: connector, clientParts: [.doctor, .upgradeCheck, .switchover, .restart])
+        if let reason = Terminal.outputFailure {
+            Terminal.standard().note("Error: could not write to standard output: \(reason)")
+            exit(status == 0 || status == 2 ? ErrorCode.io.exitStatus : status)
+        }
         exit(status)
     }
 
