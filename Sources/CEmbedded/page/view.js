@@ -182,13 +182,14 @@ function showRuns(data) {
   panel.hidden = data.locks.length === 0;
   panel.replaceChildren(...data.locks.map(lock => {
     const run = data.runs.find(row => row.id === lock.run_id) || { status: 'running', steps: [], message: '' };
-    const word = lock.live ? run.status : 'silent for ' + age(lock.heartbeat_age_seconds);
+    const live = lock.live || run.status === 'held';
+    const word = live ? run.status : 'silent for ' + age(lock.heartbeat_age_seconds);
     return make('div', { 'data-run': lock.run_id },
-      make('div', { class: 'line' }, make('span', { class: 'badge ' + (lock.live ? moods[run.status] ?? '' : 'bad') }, word.replace('_', ' ')),
+      make('div', { class: 'line' }, make('span', { class: 'badge ' + (live ? moods[run.status] ?? '' : 'bad') }, word.replace('_', ' ')),
         make('b', {}, 'Runbook ' + lock.runbook + (lock.node ? ' on ' + lock.node : '')),
         make('span', { class: 'soft' }, 'by ' + lock.holder + ' · began ' + clock(lock.started_at) + ' · ' + lock.run_id)),
       make('ol', { class: 'steps' }, ...run.steps.map(step => make('li', {}, step)), run.step ? make('li', { class: 'now' }, run.step) : null),
-      make('p', { class: 'soft' }, lock.live ? run.message || '' : 'its program does not answer: pgbastion runbook unlock ' + lock.run_id));
+      make('p', { class: 'soft' }, live ? run.message || '' : 'its program does not answer: pgbastion runbook unlock ' + lock.run_id));
   }));
   const ended = data.runs.filter(row => !data.locks.some(lock => lock.run_id === row.id));
   byId('runs-panel').hidden = ended.length === 0;
@@ -197,8 +198,8 @@ function showRuns(data) {
 }
 function showBackups(data) {
   byId('backup-panel').hidden = false;
-  show('backups', simpleTable(['When', 'What', 'Size', 'Result'], data.records.slice(0, 6).map(row => [clock(row.at),
-    make('span', { title: row.id + ' on ' + row.node }, row.kind === 'drill' ? 'drill' : row.series), row.size_bytes ? bytes(row.size_bytes) : '–',
+  show('backups', simpleTable(['When', 'What', 'Node', 'Size', 'Result'], data.records.slice(0, 6).map(row => [clock(row.at),
+    make('span', { title: row.id }, row.kind === 'drill' ? 'drill' : row.series), row.node, row.size_bytes ? bytes(row.size_bytes) : '–',
     row.succeeded ? make('span', { class: 'badge ' + (row.verified || row.kind === 'drill' ? 'good' : 'warn') }, row.kind === 'drill' ? 'passed' : row.verified ? 'verified' : 'not verified')
       : make('span', { class: 'badge bad' }, 'failed')]), 'no backup of the cluster state is known'));
 }
