@@ -46,7 +46,7 @@ package final class ArchiveFile: Sendable {
         return Hexadecimal.text(hash.finish())
     }
 
-    func bytes(at offset: Int64, count: Int) throws(BastionError) -> [UInt8] {
+    package func bytes(at offset: Int64, count: Int) throws(BastionError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         var filled = 0
         while filled < count {
@@ -62,7 +62,7 @@ package final class ArchiveFile: Sendable {
         return Array(bytes[..<filled])
     }
 
-    func readAll(_ body: (UnsafeRawBufferPointer) throws(BastionError) -> Void) throws(BastionError) {
+    package func readAll(_ body: (UnsafeRawBufferPointer) throws(BastionError) -> Void) throws(BastionError) {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
         defer { buffer.deallocate() }
         var offset: Int64 = 0

@@ -8,7 +8,7 @@ package enum ArchiveMember {
     package static let facts = "postgres/facts.json"
     package static let runs = "audit/runs.json"
     package static let checksums = "checksums.sha256"
-    static let runbookFolder = "config/runbooks/"
+    package static let runbookFolder = "config/runbooks/"
 
     static let maximumRunbooks = 200
     static let maximumMembers = 300
@@ -30,6 +30,8 @@ package enum ArchiveMember {
         guard let rank = rank(path), let before = self.rank(previous) else { return false }
         return rank > before || (rank == before && rank == 4 && Array(previous.utf8).lexicographicallyPrecedes(Array(path.utf8)))
     }
+
+    package static func isRunbookName(_ name: String) -> Bool { BackupManifest.isName(name, limit: 64) }
 
     static func isJSON(_ path: String) -> Bool { path.hasSuffix(".json") }
 

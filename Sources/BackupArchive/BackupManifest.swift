@@ -150,12 +150,42 @@ package struct BackupManifest: Codable, Sendable, Hashable {
         package var included = false
         package var redacted: [Redacted]
         package init(redacted: [Redacted]) { self.redacted = redacted }
+
+        /// Keys of the configuration file whose value contains `Redactor.mark`.
+        package var configurationKeys: [String] {
+            redacted.map(\.path).filter { path in !Redacted.Kind.allCases.contains { path.hasPrefix($0.rawValue) } }
+        }
+        /// Managed PostgreSQL settings with their redacted text. They are absent from the archived state, so no restore applies them.
+        package var settings: [String: String] { entries(of: .setting) }
+        /// Site runbooks that contain `Redactor.mark`.
+        package var runbooks: [String] { entries(of: .runbook).keys.sorted() }
+
+        package func entries(of kind: Redacted.Kind) -> [String: String] {
+            redacted.filter { $0.path.hasPrefix(kind.rawValue) }.reduce(into: [:]) {
+                $0[String($1.path.dropFirst(kind.rawValue.count))] = $1.value ?? ""
+            }
+        }
     }
 
     /// A configuration key whose value was replaced. No fingerprint is kept: it would let a reader test guessed passwords.
     package struct Redacted: Codable, Sendable, Hashable {
         package var path: String
+        /// The redacted text of a setting, or why a file was omitted.
+        package var value: String?
         @Nullable package private(set) var fingerprint: String?
+
+        /// The prefix of a path that is not a configuration key.
+        package enum Kind: String, CaseIterable {
+            case setting = "pgconfig."
+            case runbook = "runbooks."
+            case omittedFile = "omitted."
+        }
+
+        package init(_ kind: Kind, name: String, value: String? = nil) {
+            self.init(path: kind.rawValue + name)
+            self.value = value
+        }
+
         package init(path: String) {
             self.path = path
             fingerprint = nil

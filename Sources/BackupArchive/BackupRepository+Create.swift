@@ -28,12 +28,7 @@ extension BackupRepository {
         guard !name.contains("/"), !name.hasPrefix("."), name.hasSuffix(BackupRepository.suffix) else {
             throw BastionError(.integrity, "\"\(name)\" is not the name of an archive")
         }
-        let partial = path(".\(name).partial-\(getpid())")
-        try RepositoryFile.remove(partial)
-        try RepositoryFile.create(partial) { (descriptor) throws(BastionError) in
-            try write { (piece) throws(BastionError) in try RepositoryFile.write(descriptor, piece, partial) }
-        }
-        passed(.partialWritten)
+        let partial = try writePartial(name, write)
         let report: ArchiveVerifier.Report
         let manifest: BackupManifest
         do throws(BastionError) {
@@ -45,7 +40,42 @@ extension BackupRepository {
             throw error
         }
         notes += report.findings
-        var created = Created(name: name, sha256: report.sha256 ?? "", manifest: manifest, notes: notes, incomplete: nil)
+        return finish(Created(name: name, sha256: report.sha256 ?? "", manifest: manifest, notes: notes, incomplete: nil))
+    }
+
+    /// Stores an archive that was verified before it was encrypted. What was written is compared with the summary's checksum.
+    package func store(
+        encrypted file: ArchiveFile, summary: ArchiveSummary, holding lock: borrowing Lock, now: ArchiveTime
+    ) throws(BastionError) -> Created {
+        let notes = try preflight(now)
+        let name = summary.manifest.archiveName + ArchiveName.encryptedSuffix
+        let partial = try writePartial(name) { (sink) throws(BastionError) in try file.readAll(sink) }
+        defer { unlink(partial) }
+        guard try ArchiveFile(path: partial).sha256() == summary.sha256 else {
+            throw BastionError(.integrity, "the archive read back from \"\(directory)\" differs from what was written")
+        }
+        // Before the archive, which cannot be listed without it.
+        if access(path(name), F_OK) != 0 {
+            try RepositoryFile.replace(name + ArchiveName.summarySuffix, in: directory, with: try CanonicalJSON.encode(summary))
+        }
+        try publish(partial, name, summary.sha256)
+        return finish(Created(name: name, sha256: summary.sha256, manifest: summary.manifest, notes: notes, incomplete: nil))
+    }
+
+    private func writePartial(_ name: String, _ write: (@escaping ArchiveSink) throws(BastionError) -> Void) throws(BastionError) -> String
+    {
+        let partial = path(".\(name).partial-\(getpid())")
+        try RepositoryFile.remove(partial)
+        try RepositoryFile.create(partial) { (descriptor) throws(BastionError) in
+            try write { (piece) throws(BastionError) in try RepositoryFile.write(descriptor, piece, partial) }
+        }
+        passed(.partialWritten)
+        return partial
+    }
+
+    private func finish(_ published: Created) -> Created {
+        var created = published
+        let (name, manifest) = (created.name, created.manifest)
         do throws(BastionError) {
             // This is behind the point of no return: the archive has its name, and without a sidecar it is listed as unsealed.
             try RepositoryFile.sync(directory)
@@ -79,6 +109,10 @@ extension BackupRepository {
         }
         let entries = try list()
         for entry in entries where entry.status == .unsealed {
+            if ArchiveName.isEncrypted(entry.name) {
+                if let hash = entry.sha256, hash == (try summary(of: entry.name).sha256) { try seal(entry.name, hash) }
+                continue
+            }
             // Anything else than a failed check of the content is left for `verify` to tell.
             let report = try verify(entry.name, level: .full)
             if report.outcome == .unsealed, let hash = report.sha256 { try seal(entry.name, hash) }
@@ -142,7 +176,7 @@ extension BackupRepository {
     }
 
     /// Writes the sidecar.
-    func seal(_ name: String, _ hash: String) throws(BastionError) {
+    package func seal(_ name: String, _ hash: String) throws(BastionError) {
         try RepositoryFile.replace(name + ".sha256", in: directory, with: Array("\(hash)  \(name)\n".utf8))
     }
 
@@ -152,7 +186,13 @@ extension BackupRepository {
         let temporary = path(".latest.partial-\(getpid())")
         try RepositoryFile.remove(temporary)
         guard symlink(newest.name, temporary) == 0 else { throw RepositoryFile.failure("create", temporary) }
-        try RepositoryFile.rename(temporary, over: path(BackupRepository.latestName))
+        let (plain, encrypted) = (BackupRepository.latestName, BackupRepository.latestName + ArchiveName.encryptedSuffix)
+        let isEncrypted = ArchiveName.isEncrypted(newest.name)
+        try RepositoryFile.rename(temporary, over: path(isEncrypted ? encrypted : plain))
+        // The other link would point to an outdated archive. A regular file of that name is the operator's.
+        var status = stat()
+        let other = path(isEncrypted ? plain : encrypted)
+        if lstat(other, &status) == 0, status.st_mode & S_IFMT == S_IFLNK { try RepositoryFile.remove(other) }
         try RepositoryFile.sync(directory)
     }
 

@@ -4,10 +4,11 @@ extension BackupRepository {
     /// What `prune` decided and did.
     package struct Pruned: Sendable {
         package var plan: RetentionPolicy.Plan
-        package var deleted: [String]
-        package var quarantined: [String]
+        package var deleted: [String] = []
+        package var quarantined: [String] = []
         /// Code `.incomplete`: something could not be removed; the rest was tried all the same.
         package var incomplete: BastionError?
+        package init(plan: RetentionPolicy.Plan) { self.plan = plan }
     }
 
     /// R15, R16: decides about one group and, unless `dryRun`, carries it out.
@@ -16,7 +17,7 @@ extension BackupRepository {
     ) throws(BastionError) -> Pruned {
         let entries = try list()
         let plan = try policy.plan(for: entries.compactMap(\.retained), clusterID: clusterID, series: series, now: now)
-        var pruned = Pruned(plan: plan, deleted: [], quarantined: [], incomplete: nil)
+        var pruned = Pruned(plan: plan)
         for entry in entries where entry.retained == nil {
             pruned.plan.decisions.append(.init(name: entry.name, verdict: .ignore, reasons: ["R3: it cannot be read"]))
         }
@@ -49,6 +50,7 @@ extension BackupRepository {
         try RepositoryFile.remove(path(name))
         passed(.archiveRemoved)
         try RepositoryFile.remove(path(name + ".sha256"))
+        try RepositoryFile.remove(path(name + ArchiveName.summarySuffix))
         passed(.sidecarRemoved)
         try RepositoryFile.sync(directory)
         passed(.removalSynced)
@@ -63,10 +65,11 @@ extension BackupRepository {
         try RepositoryFile.sync(directory)
     }
 
-    private struct Pin: Encodable {
-        var at: ArchiveTime
-        var by: String
-        var note: String
+    package struct Pin: Encodable, Sendable {
+        package var at: ArchiveTime
+        package var by: String
+        package var note: String
+        package init(at: ArchiveTime, by: String, note: String) { (self.at, self.by, self.note) = (at, by, note) }
     }
 
     /// R10: `backup keep`.

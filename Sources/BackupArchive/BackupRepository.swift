@@ -24,6 +24,11 @@ package struct BackupRepository: Sendable {
         /// Nil when it cannot be read.
         package var manifest: BackupManifest?
         package var isPinned: Bool
+
+        package init(name: String, status: Status, size: Int64, sha256: String?, manifest: BackupManifest?, isPinned: Bool) {
+            (self.name, self.status, self.size) = (name, status, size)
+            (self.sha256, self.manifest, self.isPinned) = (sha256, manifest, isPinned)
+        }
     }
 
     static let latestName = "latest.tar.gz"
@@ -46,7 +51,7 @@ package struct BackupRepository: Sendable {
     func path(_ name: String) -> String { "\(directory)/\(name)" }
 
     /// R17. The kernel frees the lock when the process ends.
-    package final class Lock {
+    package final class Lock: Sendable {
         let descriptor: Int32
         fileprivate init(_ descriptor: Int32) { self.descriptor = descriptor }
 
@@ -107,12 +112,8 @@ package struct BackupRepository: Sendable {
     /// Every archive in the directory, by name. Files that are no archives of ours are left out (R2).
     package func list() throws(BastionError) -> [Entry] {
         var entries: [Entry] = []
-        for name in try RepositoryFile.names(in: directory) where !name.hasPrefix(".") && name != BackupRepository.latestName {
-            if name.hasSuffix(BackupRepository.suffix) {
-                if let entry = try entry(name) { entries.append(entry) }
-            } else if name.hasSuffix(BackupRepository.suffix + ".quarantine"), let entry = try entry(name) {
-                entries.append(entry)
-            }
+        for name in try RepositoryFile.names(in: directory) where ArchiveName.isListed(name) {
+            if let entry = try entry(name) { entries.append(entry) }
         }
         return entries
     }
@@ -130,7 +131,7 @@ package struct BackupRepository: Sendable {
         var entry = Entry(
             name: name, status: .good, size: file.size, sha256: nil, manifest: nil, isPinned: access(path(name + ".keep"), F_OK) == 0)
         do throws(BastionError) {
-            entry.manifest = try ArchiveReader.manifest(file)
+            entry.manifest = ArchiveName.isEncrypted(name) ? try summary(of: name).manifest : try ArchiveReader.manifest(file)
         } catch {
             guard [.integrity, .invalidData].contains(error.code) else { throw error }
             // Damage can hide what a file is: with a sidecar of ours that tells another hash it is no foreign file (R2).
@@ -148,6 +149,11 @@ package struct BackupRepository: Sendable {
             entry.status = sealed == nil ? .unsealed : sealed == hash ? .good : .damaged
         }
         return entry
+    }
+
+    /// - Throws: `.integrity` if the summary file is missing or malformed.
+    package func summary(of name: String) throws(BastionError) -> ArchiveSummary {
+        try ArchiveSummary(path: path(name + ArchiveName.summarySuffix))
     }
 
     /// The hash in the sidecar; nil without one. A sidecar of another form counts as a wrong hash.

@@ -35,6 +35,8 @@ package enum NodeRequest: Sendable, Codable, Hashable {
     case restartDaemon(holdSeconds: Double?)
     /// Which life of the daemon answers.
     case incarnation
+    /// The node runs `backup create` with these options, each `NAME` or `NAME=VALUE`, and answers with its JSON output.
+    case storeBackup(options: [String])
 
     /// For logs: which kind of request it is.
     package var name: String {
@@ -48,6 +50,7 @@ package enum NodeRequest: Sendable, Codable, Hashable {
         case .takeHold: "take_hold"
         case .restartDaemon: "restart_daemon"
         case .incarnation: "incarnation"
+        case .storeBackup: "store_backup"
         case .diagnose: "diagnose"
         case .mintToken: "mint_token"
         case .announceAddress: "announce_address"

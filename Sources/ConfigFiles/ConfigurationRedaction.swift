@@ -1,11 +1,8 @@
 import ClusterModel
 
-/// Takes the secrets out of a configuration file and leaves everything else as it is, comments and layout included.
+/// Applies `Redactor` to a YAML file, a configuration or a runbook, and preserves its layout.
 package enum ConfigurationRedaction {
-    /// Stands where a secret stood.
-    package static let mark = "!redacted"
-    /// Limit: a secret shorter than this is not looked for outside its own place; it would hit innocent text.
-    private static let findableBytes = 6
+    package static let mark: String = Redactor.mark
 
     package struct Redacted: Sendable, Hashable {
         package var bytes: [UInt8]
@@ -29,44 +26,56 @@ package enum ConfigurationRedaction {
     /// - Throws: The errors of the file when it is no sound YAML: what cannot be understood cannot be cleaned.
     package static func redact(_ bytes: [UInt8], file: String) throws(ConfigurationErrors) -> Redacted {
         let root = try YAMLDocument.parse(bytes, file: file)
-        var replacements: [Replacement] = []
-        var secrets: [String] = []
-        for key in ConfigurationKey.all where key.isSecret {
-            guard let node = value(of: key.name, in: root), let text = node.text, !text.isEmpty else { continue }
-            let isDSN = key.name.hasSuffix("_dsn")
-            let found = isDSN ? ConnectionSecrets(text) : ConnectionSecrets(whole: text)
-            guard !found.secrets.isEmpty else { continue }
-            secrets += found.secrets
-            replacements.append(Replacement(path: key.name, node: node, text: found.cleaned))
-        }
-        for argument in arguments(in: root) {
-            secrets += argument.secrets
-            replacements.append(argument.replacement)
-        }
-        replacements.sort { $0.node.position < $1.node.position }
-        var output = splice(bytes, replacements)
-        for secret in Set(secrets) where secret.utf8.count >= findableBytes && secret != mark {
-            output = replacing(Array(secret.utf8), in: output)
-        }
-        return Redacted(bytes: output, paths: replacements.map(\.path), secrets: Set(secrets).sorted().map { Secret($0) })
+        let secrets = Set(secrets(in: root, path: "")).sorted()
+        // A password such as "postgres" must not destroy the paths and user names that contain the same word.
+        let distinctive = secrets.filter { $0.utf8.count >= ($0.allSatisfy(\.isLowercase) ? 12 : 6) }
+        let values = scalars(in: root, path: "", redactor: Redactor(secrets: distinctive.map { Secret($0) }))
+        var paths: [String] = []
+        for value in values where value.isChanged && !paths.contains(value.path) { paths.append(value.path) }
+        let all = secrets.map { Secret($0) }
+        return Redacted(bytes: splice(bytes, values, comments: Redactor(secrets: all)), paths: paths, secrets: all)
     }
 
-    /// Arguments of programs that have a secret in them.
-    private static func arguments(in root: YAMLNode) -> [(replacement: Replacement, secrets: [String])] {
-        ["postgresql.clone.methods", "postgresql.bootstrap.method"].flatMap { path -> [(replacement: Replacement, secrets: [String])] in
-            let value = value(of: path, in: root)
-            return (value?.elements ?? [value].compactMap(\.self)).flatMap { method -> [(replacement: Replacement, secrets: [String])] in
-                let words = method["command"]?.elements ?? []
-                let secrets = CopyMethod(name: "", command: words.map { $0.text ?? "" }).secrets
-                return words.compactMap { word in
-                    guard let text = word.text else { return nil }
-                    let found = secrets.filter { text.contains($0) }
-                    guard !found.isEmpty else { return nil }
-                    let clean = found.reduce(text) { String(decoding: replacing(Array($1.utf8), in: Array($0.utf8)), as: UTF8.self) }
-                    return (Replacement(path: path, node: word, text: clean), found)
-                }
+    private static func secrets(in node: YAMLNode, path: String) -> [String] {
+        if let entries = node.entries { return entries.flatMap { secrets(in: $0.value, path: child($0.key, of: path)) } }
+        if let elements = node.elements {
+            return Redactor.secrets(inArguments: elements.map { $0.text ?? "" })
+                + elements.filter { $0.text == nil }.flatMap { secrets(in: $0, path: path) }
+        }
+        guard let text = node.text, !text.isEmpty else { return [] }
+        return declaredSecrets(text, path: path)?.secrets ?? Redactor.secrets(inArguments: [text])
+    }
+
+    /// Every scalar with its redacted text, in file order.
+    private static func scalars(in node: YAMLNode, path: String, name: String = "", redactor: Redactor) -> [Replacement] {
+        if let entries = node.entries {
+            return entries.flatMap { entry in
+                // The default of a runbook parameter is judged by the parameter's name.
+                let name = entry.key == "default" ? node["name"]?.text ?? name : entry.key
+                return scalars(in: entry.value, path: child(entry.key, of: path), name: name, redactor: redactor)
             }
         }
+        if let elements = node.elements {
+            return zip(elements, redactor.redact(arguments: elements.map { $0.text ?? "" })).flatMap { element, text in
+                element.text == nil
+                    ? scalars(in: element, path: path, redactor: redactor) : [Replacement(path: path, node: element, text: text)]
+            }
+        }
+        guard let text = node.text, !text.isEmpty else { return [] }
+        // The key table says which configuration keys are secret; other names are judged by their wording.
+        let isKey = ConfigurationKey.named[path] != nil
+        let clean = declaredSecrets(text, path: path)?.cleaned ?? redactor.redact(value: text, named: isKey ? "" : name)
+        return [Replacement(path: path, node: node, text: clean)]
+    }
+
+    private static func declaredSecrets(_ text: String, path: String) -> ConnectionSecrets? {
+        guard ConfigurationKey.named[path]?.isSecret == true else { return nil }
+        return path.hasSuffix("_dsn") ? ConnectionSecrets(text) : ConnectionSecrets(whole: text)
+    }
+
+    /// Everything nested in the value of a configuration key has that key's path.
+    private static func child(_ key: String, of path: String) -> String {
+        path.isEmpty ? key : ConfigurationKey.named[path] == nil ? "\(path).\(key)" : path
     }
 
     /// Where a value says that a secret was taken out.
@@ -83,46 +92,33 @@ package enum ConfigurationRedaction {
         var path: String
         var node: YAMLNode
         var text: String
+        var isChanged: Bool { text != node.text }
     }
 
-    private static func value(of path: String, in root: YAMLNode) -> YAMLNode? {
-        path.split(separator: ".").reduce(Optional(root)) { node, key in node?[String(key)] }
-    }
-
-    /// Each value is written anew in double quotes, between its first and its last character.
-    private static func splice(_ bytes: [UInt8], _ replacements: [Replacement]) -> [UInt8] {
+    /// Each changed value is written anew in double quotes, between its first and its last character.
+    private static func splice(_ bytes: [UInt8], _ replacements: [Replacement], comments: Redactor) -> [UInt8] {
         let places = LineStarts(bytes)
         var output: [UInt8] = []
         var position = 0
         for replacement in replacements {
-            let start = places.offset(of: replacement.node.position)
+            let start = max(position, places.offset(of: replacement.node.position))
             var end = max(start, places.offset(of: replacement.node.end))
             // The end of a block is the beginning of what follows: its line ends stay.
             while end > start, [0x0A, 0x0D, 0x20].contains(bytes[end - 1]) { end -= 1 }
-            output += bytes[position..<start]
-            output += quoted(replacement.text).utf8
+            output += redactingComments(bytes[position..<start], with: comments)
+            output += replacement.isChanged ? JSONValue.string(replacement.text).bytes[...] : bytes[start..<end]
             position = end
         }
-        return output + bytes[position...]
+        return output + redactingComments(bytes[position...], with: comments)
     }
 
-    private static func quoted(_ text: String) -> String {
-        "\"" + text.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : "\($0)" }.joined() + "\""
-    }
-
-    private static func replacing(_ pattern: [UInt8], in bytes: [UInt8]) -> [UInt8] {
-        var output: [UInt8] = []
-        var i = 0
-        while i < bytes.count {
-            if bytes[i] == pattern[0], bytes[i...].starts(with: pattern) {
-                output += mark.utf8
-                i += pattern.count
-            } else {
-                output.append(bytes[i])
-                i += 1
-            }
+    /// - Parameter gap: The keys, punctuation and comments between two scalars.
+    private static func redactingComments(_ gap: ArraySlice<UInt8>, with redactor: Redactor) -> [UInt8] {
+        let lines = gap.split(separator: 0x0A, omittingEmptySubsequences: false).map { line -> [UInt8] in
+            guard let hash = line.firstIndex(of: UInt8(ascii: "#")) else { return Array(line) }
+            return Array(line[...hash]) + redactor.redact(text: String(decoding: line[(hash + 1)...], as: UTF8.self)).utf8
         }
-        return output
+        return Array(lines.joined(separator: [0x0A]))
     }
 }
 

@@ -28,7 +28,7 @@ enum LayerTable {
             modules: nio.union([
                 "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux", "NIOFoundationEssentialsCompat",
             ])),
-        "PostgresControl": Layer(level: 3, modules: ["ClusterModel", "CLibPQ", "CLinux", "Subprocess"]),
+        "PostgresControl": Layer(level: 3, modules: ["ClusterModel", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
         // Decision 0002: GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
         "ProxyServer": Layer(level: 3, modules: nio.union(["ClusterModel"])),
@@ -56,6 +56,8 @@ enum LayerTable {
                 "ProxyServer", "VirtualIP", "BackupArchive", "ConfigFiles", "Telemetry", "HTTPAPI", "Runbooks", "CLinux",
                 "ServiceLifecycle", "Logging",
                 "Metrics",
+                // Decision 0040: backups run rclone and age.
+                "Subprocess", "SystemPackage",
             ])),
         // Decision 0007: local commands answer with the catalogue's JSON values.
         "pgbastion": Layer(level: 6, modules: ["Bastion", "CommandLineInterface", "ClusterModel", "Operations", "Runbooks"]),

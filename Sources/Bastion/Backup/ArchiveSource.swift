@@ -1,7 +1,6 @@
 import BackupArchive
 import ClusterModel
 import ConfigFiles
-import Digests
 import FailoverCore
 import NodeCore
 import Operations
@@ -32,12 +31,9 @@ struct ArchiveSource {
         guard let cluster = state.cluster else {
             throw BastionError(.preconditionFailed, "there is no cluster whose state could be stored", hint: "`pgbastion status`")
         }
-        let bytes: [UInt8]
-        do { bytes = try StateCodec.canonical(state) } catch {
-            throw BastionError(.internal, "the cluster state cannot be written as JSON", detail: "\(error)")
-        }
-        let sha256 = SHA256.hex(bytes)
-        let agreed = agreement(sha256)
+        let archived = try RedactedState(state)
+        // Voters report the digest of the state they hold, secrets included.
+        let agreed = agreement(archived.originalSHA256)
         var contents = BackupContents(
             createdAt: request.createdAt.map { ArchiveTime(seconds: $0) } ?? now,
             tool: .init(version: BuildInformation.version, commit: BuildInformation.commit),
@@ -52,12 +48,13 @@ struct ArchiveSource {
             postgres: .init(
                 systemIdentifier: state.systemIdentifier.map { "\($0)" }, primary: state.primary?.node.rawValue,
                 timeline: state.primary.map { Int64($0.timeline.rawValue) }),
-            state: .bytes(bytes), membership: try membership(), facts: try facts(),
-            runs: try CanonicalJSON.encode(Array((state.runs ?? []).suffix(100))))
+            state: .bytes(archived.bytes), membership: try membership(), facts: try facts(),
+            runs: try CanonicalJSON.encode(Array((archived.state.runs ?? []).suffix(100))))
         contents.series = request.series
         contents.labels = request.labels
         if request.previousClusterID == cluster.id.description { contents.previousID = request.previousID }
         try addFiles(to: &contents)
+        contents.redacted += archived.removedSettings.sorted { $0.key < $1.key }.map { .init(.setting, name: $0.key, value: $0.value) }
         return contents
     }
 
@@ -143,8 +140,22 @@ struct ArchiveSource {
         }
         guard request.includesRunbooks else { return }
         for file in TextFiles.entries(Self.runbookDirectory) where file.hasSuffix(".yaml") {
-            guard let text = TextFiles.read("\(Self.runbookDirectory)/\(file)") else { continue }
-            contents.runbooks[String(file.dropLast(5))] = Array(text.utf8)
+            let name = String(file.dropLast(5))
+            guard ArchiveMember.isRunbookName(name), let text = TextFiles.read("\(Self.runbookDirectory)/\(file)") else {
+                let reason = ArchiveMember.isRunbookName(name) ? "the service user cannot read it" : "its name is not [a-z0-9-]{1,64}"
+                contents.redacted.append(.init(.omittedFile, name: "\(Self.runbookDirectory)/\(file)", value: reason))
+                continue
+            }
+            let hasSecrets: Bool
+            do throws(ConfigurationErrors) {
+                let clean = try ConfigurationRedaction.redact(Array(text.utf8), file: file)
+                (contents.runbooks[name], hasSecrets) = (clean.bytes, !clean.paths.isEmpty)
+            } catch {
+                // A draft that is not valid YAML yet is saved too.
+                let clean = Redactor().redact(text: text)
+                (contents.runbooks[name], hasSecrets) = (Array(clean.utf8), clean != text)
+            }
+            if hasSecrets { contents.redacted.append(.init(.runbook, name: name)) }
         }
     }
 }

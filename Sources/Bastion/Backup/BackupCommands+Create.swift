@@ -9,18 +9,23 @@ import Operations
 extension OfflineCommands {
     func create(_ input: BackupInput, dryRun: Bool) async throws(BastionError) -> OperationResult {
         let configuration = try configuration()
-        var run = BackupRun(commands: self, configuration: configuration, input: input)
+        var run = try BackupRun(commands: self, configuration: configuration, input: input)
+        let allNodes = input.allNodes == true ? try AllNodesBackup(input: input, connection: run.connection) : nil
         guard !dryRun else { return OperationResult(text: run.intention, data: run.intentionData) }
-        await run.splay()
-        if let reason = try await run.reasonToSkip() {
-            return try OperationResult(BackupCreateOutput(series: run.series, mode: run.mode, skipped: reason))
-        }
-        await run.ping(.start)
         do throws(BastionError) {
+            // Before the delay: nodes that looked at different times could each find that another one leads.
+            if let reason = try await run.reasonToSkip() {
+                return try OperationResult(BackupCreateOutput(series: run.series, mode: run.mode, skipped: reason))
+            }
+            await run.splay()
+            if let allNodes { return try OperationResult(try await allNodes.run()) }
+            await run.ping(.start)
             var output = try await run.carryOut()
             await run.finish(exitStatus: 0)
             output.warnings = run.warnings
-            return try OperationResult(output)
+            guard run.targets.usesStandardOutput else { return try OperationResult(output) }
+            (output.warnings.map { "warning: \($0)" } + [output.text]).forEach(note)
+            return .printed(0)
         } catch {
             await run.finish(exitStatus: error.code.exitStatus, error)
             // On success they stand in the result.
@@ -35,25 +40,40 @@ struct BackupRun {
     let commands: OfflineCommands
     let configuration: NodeConfiguration
     let input: BackupInput
+    let targets: BackupTargets
+    let connection: BackupConnection
     let began = ContinuousClock.now
     let startedAt = wallClockMilliseconds()
     private(set) var warnings: [String] = []
     private var created: BackupRepository.Created?
+    private var storedSize: Int64 = 0
     private var goodCount = 0
     private var copiesFailed = 0
     /// What was said, for the ping: at most its last 10 kB.
     private var log: [String] = []
     private var isRecorded = false
 
-    init(commands: OfflineCommands, configuration: NodeConfiguration, input: BackupInput) {
+    init(commands: OfflineCommands, configuration: NodeConfiguration, input: BackupInput) throws(BastionError) {
         self.commands = commands
         self.configuration = configuration
         self.input = input
+        targets = try BackupTargets(
+            input: input, stores: ArchiveStores(configuration: configuration, lockWait: input.lockWait?.duration, passed: commands.passed))
+        var connection = BackupConnection(connect: commands.connect, note: commands.note)
+        // `--stale` is for a cluster without a leader.
+        connection.leaderWait = input.leaderWait?.duration ?? (input.stale == true ? .zero : connection.leaderWait)
+        self.connection = connection
+        if targets.usesStandardOutput, input.ifLeader == true || input.oncePer != nil {
+            throw BastionError(.usage, "--if-leader and --once-per would leave standard output empty on other nodes")
+        }
+        if let window = input.oncePer?.duration, window < .seconds(1) || !isOnline {
+            throw BastionError(.usage, "--once-per needs a time of at least 1s and a running daemon")
+        }
     }
 
     var series: String { input.series ?? "default" }
     var mode: String { input.offline == true ? "offline" : input.stale == true ? "stale" : "linearizable" }
-    private var directory: String { input.dir ?? configuration.backup.directory }
+    private var directory: String { targets.main.location }
     private var isOnline: Bool { input.offline != true }
     private var elapsed: Double { (ContinuousClock.now - began).inSeconds }
 
@@ -61,7 +81,7 @@ struct BackupRun {
 
     var intention: String {
         "would store a \(mode) backup of series \(series) in \(directory)\(copyDirectories.map { ", and in \($0)" }.joined())"
-            + (input.noPrune == true ? "" : ", then apply retention")
+            + (input.allNodes == true ? ", and likewise on every other node" : "") + (input.noPrune == true ? "" : ", then apply retention")
     }
     var intentionData: JSONValue {
         .record([
@@ -78,38 +98,15 @@ struct BackupRun {
 
     /// `--if-leader`, `--once-per`: why there is nothing to do here.
     func reasonToSkip() async throws(BastionError) -> String? {
-        if input.ifLeader == true, isOnline {
-            let state = try await ask("raft.status")
-            guard let leader = state["leader_id"]?.string else {
-                throw BastionError(.noLeader, "the cluster has no leader", hint: "wait with `pgbastion wait leader`")
-            }
-            if state["is_leader"] != .bool(true) { return "\(leader) leads" }
+        if input.ifLeader == true, isOnline, let leader = try await connection.otherLeader() { return "\(leader) leads" }
+        guard let seconds = input.oncePer?.duration.components.seconds else { return nil }
+        let claim = BackupClaim(
+            series: series, window: wallClockMilliseconds() / 1_000 / seconds, windowSeconds: seconds, by: configuration.node.name)
+        let (client, id) = (try connection.client(), RequestID.random("backup-"))
+        let isClaimed = try await connection.retrying(also: [.unavailable]) { () async throws(BastionError) in
+            try await client.claim(claim, requestID: id)
         }
-        if let window = input.oncePer?.duration {
-            let seconds = window.components.seconds
-            guard seconds > 0, isOnline else {
-                throw BastionError(.usage, "--once-per needs a time of at least 1s and a running daemon")
-            }
-            let claim = BackupClaim(
-                series: series, window: wallClockMilliseconds() / 1_000 / seconds, windowSeconds: seconds, by: configuration.node.name)
-            guard try await client().claim(claim, requestID: .random("backup-")) else {
-                return "series \(series) has its backup of this window"
-            }
-        }
-        return nil
-    }
-
-    private func ask(_ operation: String) async throws(BastionError) -> JSONValue {
-        let call = OperationCall(
-            operation: operation, requestID: .random("backup-"), forward: false, timeout: .seconds(10))
-        return try await commands.connect().invoke(call).get()
-    }
-
-    private func client() throws(BastionError) -> any ArchiveClient {
-        guard let client = try commands.connect() as? any ArchiveClient else {
-            throw BastionError(.unavailable, "this connection cannot carry an archive")
-        }
-        return client
+        return isClaimed ? nil : "series \(series) has its backup of this window"
     }
 
     // MARK: the protocol
@@ -118,50 +115,51 @@ struct BackupRun {
         if input.assumeCommitted == true || input.dataDir != nil, isOnline {
             throw BastionError(.usage, "--data-dir and --assume-committed need --offline")
         }
-        let repository = commands.repository(directory, configuration)
         let policy = commands.policy(configuration, keepWithin: input.retention?.duration)
         // R14 before anything is written.
         _ = try policy.plan(for: [], clusterID: "", series: series, now: .now)
-        let lock = try commands.lock(repository, wait: input.lockWait?.duration ?? configuration.backup.lockWait)
-        let (name, spool) = try await fetch(repository)
+        let main = BackupTargets.Target(store: try targets.main.store?.locked())
+        let archive = try await fetch(existing: try await main.store?.list() ?? [])
         commands.passed(.fetched)
-        let created = try repository.create(named: name, holding: lock, now: .now) { (sink) throws(BastionError) in
-            try spool.forEach { (piece) throws(BastionError) in
-                var outcome = Result<Void, BastionError>.success(())
-                piece.withUnsafeBytes { bytes in outcome = Result { () throws(BastionError) in try sink(bytes) } }
-                try outcome.get()
-            }
-        }
-        self.created = created
+        let created = try await main.write(archive)
+        (self.created, storedSize) = (created, archive.storedSize)
         created.notes.forEach { warn($0) }
-        var output = output(created, spool)
+        for (file, reason) in created.manifest.secrets.entries(of: .omittedFile).sorted(by: <) {
+            warn("\(file) is not in the backup: \(reason)")
+        }
+        var output = output(created)
         var incomplete = [created.incomplete].compactMap { $0?.detail ?? $0?.message }
         if input.note != nil, input.keep != true { warn("--note says why a backup is kept: without --keep it is not stored") }
-        if input.keep == true {
-            note(&incomplete) { () throws(BastionError) in
-                try repository.keep(name, by: OfflineCommands.user, note: input.note ?? "", holding: lock, now: .now)
+        do throws(BastionError) { try await pin(created, in: main) } catch { incomplete.append(error.oneLine) }
+        for target in targets.copies {
+            do throws(BastionError) {
+                try await copy(archive, to: target, expecting: created)
+                output.copies.append(target.location)
+            } catch {
+                incomplete.append(error.oneLine)
+                copiesFailed += 1
             }
-        }
-        for target in copyDirectories {
-            let failures = incomplete.count
-            note(&incomplete) { () throws(BastionError) in try copy(name, from: spool, to: target, created.sha256) }
-            if incomplete.count == failures { output.copies.append(target) } else { copiesFailed += 1 }
         }
         commands.passed(.copied)
         if incomplete.isEmpty, input.noPrune != true {
-            note(&incomplete) { () throws(BastionError) in
-                let pruned = try repository.prune(
-                    policy, clusterID: created.manifest.cluster.id, series: series, holding: lock, now: .now, dryRun: false)
-                output.pruned = pruned.deleted
-                pruned.plan.warnings.forEach { warn($0) }
-                pruned.quarantined.forEach { warn("\($0) does not pass verification and was put aside") }
-                if let failure = pruned.incomplete { throw failure }
+            // Further directories are pruned only on request, with `backup prune --dir`.
+            for store in ([main] + targets.copies.filter { $0.store is RemoteStore }).compactMap(\.store) {
+                do throws(BastionError) {
+                    let pruned = try await store.prune(policy, clusterID: created.manifest.cluster.id, series: series, dryRun: false)
+                    output.pruned += store.location == main.location ? pruned.deleted : pruned.deleted.map { store.address(of: $0) }
+                    pruned.plan.warnings.forEach { warn($0) }
+                    pruned.quarantined.forEach { warn("\($0) does not pass verification and was put aside") }
+                    if let failure = pruned.incomplete { throw failure }
+                } catch {
+                    incomplete.append(error.oneLine)
+                }
             }
         }
         commands.passed(.pruned)
-        goodCount = try repository.list().filter {
-            $0.status == .good && $0.manifest?.cluster.id == created.manifest.cluster.id && $0.manifest?.series == series
-        }.count
+        goodCount =
+            try await main.store?.list().count {
+                $0.status == .good && $0.manifest?.cluster.id == created.manifest.cluster.id && $0.manifest?.series == series
+            } ?? 1
         output.kept = goodCount
         await record(exitStatus: incomplete.isEmpty ? 0 : 7, &incomplete)
         output.durationSeconds = elapsed
@@ -174,9 +172,11 @@ struct BackupRun {
     }
 
     /// Everything that is needed to go on without the daemon, or nothing.
-    private mutating func fetch(_ repository: BackupRepository) async throws(BastionError) -> (name: String, spool: Spool) {
-        let spool = Spool(folder: repository.directory)
-        let request = try self.request(repository)
+    private mutating func fetch(existing: [BackupRepository.Entry]) async throws(BastionError) -> NewArchive {
+        let recipients = input.encryptTo.flatMap { $0.isEmpty ? nil : $0 } ?? configuration.backup.recipients
+        // Unencrypted bytes stay off the backup volume if the archive is to be encrypted.
+        let spool = Spool(folder: recipients.isEmpty && targets.main.store is DirectoryStore ? directory : StagingDirectory.parent)
+        let request = try self.request(existing)
         guard isOnline else {
             let directory = input.dataDir ?? configuration.raft.dataDirectory
             let (contents, notes) = try OfflineArchive.contents(
@@ -185,22 +185,23 @@ struct BackupRun {
             notes.forEach { warn($0) }
             let prepared = try contents.prepared()
             try ArchiveWriter.write(prepared) { (piece) throws(BastionError) in try spool.append(piece) }
-            return (prepared.manifest.archiveName, spool)
+            return NewArchive(name: prepared.manifest.archiveName, spool: spool, recipients: recipients)
         }
-        let name = try await client().fetchArchive(request, timeout: .seconds(3_600)) { (bytes) throws(BastionError) in
-            try spool.append(bytes)
+        let client = try connection.client()
+        // An error after the first byte is `integrity` and is not retried, so the spool is still empty at a retry.
+        let name = try await connection.retrying { () async throws(BastionError) in
+            try await client.fetchArchive(request, timeout: .seconds(3_600)) { (bytes) throws(BastionError) in try spool.append(bytes) }
         }
-        return (name, spool)
+        return NewArchive(name: name, spool: spool, recipients: recipients)
     }
 
-    private func request(_ repository: BackupRepository) throws(BastionError) -> ArchiveRequest {
+    private func request(_ entries: [BackupRepository.Entry]) throws(BastionError) -> ArchiveRequest {
         var labels: [String: String] = [:]
         for text in input.label ?? [] {
             let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2 else { throw BastionError(.usage, "the label \"\(text)\" is not KEY=VALUE") }
             labels[String(parts[0])] = String(parts[1])
         }
-        let entries = try repository.list()
         waitForNextSecond(entries)
         let newest = entries.filter { entry in
             entry.status == .good && entry.manifest?.series == series && entry.manifest?.cluster.name == configuration.cluster.name
@@ -219,12 +220,13 @@ struct BackupRun {
         pause(milliseconds: UInt32(1_005 - wallClockMilliseconds() % 1_000))
     }
 
-    private func output(_ created: BackupRepository.Created, _ spool: Spool) -> BackupCreateOutput {
+    private func output(_ created: BackupRepository.Created) -> BackupCreateOutput {
         let manifest = created.manifest
         var output = BackupCreateOutput(series: manifest.series, mode: manifest.source.mode.rawValue)
         output.id = manifest.id
-        output.path = "\(directory)/\(created.name)"
-        output.sizeBytes = spool.size
+        output.path = targets.main.store?.address(of: created.name) ?? directory
+        output.sizeBytes = storedSize
+        output.encrypted = ArchiveName.isEncrypted(created.name)
         output.sha256 = created.sha256
         output.term = manifest.raft.term
         output.index = manifest.raft.index
@@ -237,30 +239,21 @@ struct BackupRun {
 
     // MARK: follow-ups
 
-    private var copyDirectories: [String] {
-        (input.copyTo ?? []) + configuration.backup.copyTo.filter { !(input.copyTo ?? []).contains($0) }
-    }
+    private var copyDirectories: [String] { targets.copies.map(\.location) }
 
-    /// `backup.copy_to`: a verified copy in another directory.
-    private func copy(_ name: String, from spool: Spool, to target: String, _ sha256: String) throws(BastionError) {
-        let repository = commands.repository(target, configuration)
-        let lock = try commands.lock(repository, wait: input.lockWait?.duration ?? configuration.backup.lockWait)
-        let copied = try repository.create(named: name, holding: lock, now: .now) { (sink) throws(BastionError) in
-            try spool.forEach { (piece) throws(BastionError) in
-                var outcome = Result<Void, BastionError>.success(())
-                piece.withUnsafeBytes { bytes in outcome = Result { () throws(BastionError) in try sink(bytes) } }
-                try outcome.get()
-            }
-        }
-        guard copied.sha256 == sha256 else { throw BastionError(.integrity, "the copy in \"\(target)\" differs") }
+    private func copy(_ archive: NewArchive, to target: BackupTargets.Target, expecting original: BackupRepository.Created)
+        async throws(BastionError)
+    {
+        if target.store is RemoteStore { commands.note("uploading to \(target.location)") }
+        let copied = try await target.write(archive)
+        guard copied.sha256 == original.sha256 else { throw BastionError(.integrity, "the copy in \"\(target.location)\" differs") }
         if let incomplete = copied.incomplete { throw incomplete }
+        try await pin(copied, in: target)
     }
 
-    /// A step behind the point of no return: its failure is told, the next is tried.
-    private func note(_ failures: inout [String], _ body: () throws(BastionError) -> Void) {
-        do throws(BastionError) { try body() } catch {
-            failures.append([error.message, error.detail].compactMap { $0 }.joined(separator: ": "))
-        }
+    private func pin(_ created: BackupRepository.Created, in target: BackupTargets.Target) async throws(BastionError) {
+        guard input.keep == true else { return }
+        try await target.store?.setPin(.init(at: .now, by: OfflineCommands.user, note: input.note ?? ""), on: created.name)
     }
 
     private mutating func warn(_ text: String) {
@@ -277,15 +270,11 @@ struct BackupRun {
         line.copiesFailed = copiesFailed
         guard let created else { return line }
         line.index = UInt64(clamping: created.manifest.raft.index)
-        line.sizeBytes = UInt64(clamping: size(created))
+        line.sizeBytes = UInt64(clamping: storedSize)
         line.sha256 = created.sha256
         line.stateSHA256 = created.manifest.state.sha256
         line.isVerified = true
         return line
-    }
-
-    private func size(_ created: BackupRepository.Created) -> Int64 {
-        do { return try ArchiveFile(path: "\(directory)/\(created.name)").size } catch { return 0 }
     }
 
     /// Stale and offline there may be nobody to tell.
@@ -293,7 +282,10 @@ struct BackupRun {
         isRecorded = true
         do throws(BastionError) {
             guard isOnline else { throw BastionError(.unavailable, "the daemon is stopped") }
-            try await client().record(catalogueLine(exitStatus: exitStatus), requestID: .random("backup-"))
+            let (client, line, id) = (try connection.client(), catalogueLine(exitStatus: exitStatus), RequestID.random("backup-"))
+            try await connection.retrying(also: [.unavailable]) { () async throws(BastionError) in
+                try await client.record(line, requestID: id)
+            }
         } catch {
             let text = "the catalogue of the cluster does not have this backup: \(error.message)"
             if mode == "linearizable" { failures.append(text) } else { warn(text) }
@@ -306,7 +298,7 @@ struct BackupRun {
         if let error { log.append("\(error.code.rawValue): \(error.message)\(error.detail.map { ": \($0)" } ?? "")") }
         if error != nil, !isRecorded, isOnline {
             do throws(BastionError) {
-                try await client().record(catalogueLine(exitStatus: exitStatus), requestID: .random("backup-"))
+                try await connection.client().record(catalogueLine(exitStatus: exitStatus), requestID: .random("backup-"))
             } catch {
                 log.append("the catalogue does not have this run: \(error.message)")
             }

@@ -6,13 +6,21 @@ import Operations
 
 /// prune, keep, unkeep: under the lock of the repository (R17).
 extension OfflineCommands {
-    func prune(_ input: BackupInput, dryRun: Bool) throws(BastionError) -> BackupPruneOutput {
+    func prune(_ input: BackupInput, dryRun: Bool) async throws(BastionError) -> BackupPruneOutput {
         let configuration = try configuration()
-        let repository = repository(input.dir ?? configuration.backup.directory, configuration)
-        let policy = policy(configuration, keepWithin: input.retention?.duration)
-        let lock = try lock(repository, wait: input.lockWait?.duration ?? configuration.backup.lockWait)
-        let entries = try repository.list()
+        let stores = try ArchiveStores(configuration: configuration, lockWait: input.lockWait?.duration, passed: passed).searched(
+            for: input.dir)
         var output = BackupPruneOutput(archives: [], deleted: [], quarantined: [], warnings: [])
+        for store in stores { try await prune(try store.locked(), configuration, input, dryRun: dryRun, into: &output) }
+        return output
+    }
+
+    private func prune(
+        _ store: any ArchiveStore, _ configuration: NodeConfiguration, _ input: BackupInput, dryRun: Bool,
+        into output: inout BackupPruneOutput
+    ) async throws(BastionError) {
+        let policy = policy(configuration, keepWithin: input.retention?.duration)
+        let entries = try await store.list()
         var failures: [String] = []
         var groups: [(cluster: String, series: String)] = []
         for manifest in entries.compactMap(\.manifest) where manifest.cluster.name == configuration.cluster.name {
@@ -23,8 +31,7 @@ extension OfflineCommands {
         }
         var rows: [String: BackupPruneOutput.Row] = [:]
         for group in groups {
-            let pruned = try repository.prune(
-                policy, clusterID: group.cluster, series: group.series, holding: lock, now: .now, dryRun: dryRun)
+            let pruned = try await store.prune(policy, clusterID: group.cluster, series: group.series, dryRun: dryRun)
             for decision in pruned.plan.decisions where decision.verdict != .ignore || rows[decision.name] == nil {
                 let id = entries.first { $0.name == decision.name }?.manifest?.id
                 rows[decision.name] = .init(name: decision.name, id: id, decision: decision.verdict.rawValue, reasons: decision.reasons)
@@ -39,27 +46,25 @@ extension OfflineCommands {
             let reason = entry.manifest == nil ? "R3: it cannot be read" : "R2: an archive of another cluster or series"
             rows[entry.name] = .init(name: entry.name, id: entry.manifest?.id, decision: "ignore", reasons: [reason])
         }
-        output.archives = rows.values.sorted { $0.name < $1.name }
+        for name in rows.keys { rows[name]?.location = store.location }
+        output.archives += rows.values.sorted { $0.name < $1.name }
         guard failures.isEmpty else {
             throw BastionError(
                 .incomplete, "could not remove every archive that is to go", detail: failures.joined(separator: "; "),
                 hint: "see `pgbastion backup prune --dry-run`")
         }
-        return output
     }
 
-    /// R10
-    func pin(_ input: BackupInput, _ keep: Bool, dryRun: Bool) throws(BastionError) -> BackupKeepOutput {
-        let place = try place(input)
-        let path = try resolve(input.archive?.words.first ?? "latest", place)
-        let id = try ArchiveReader.manifest(try ArchiveFile(path: path)).id
-        guard !dryRun else { return BackupKeepOutput(id: id, keep: keep) }
-        let repository = beside(path)
-        let lock = try lock(repository, wait: input.lockWait?.duration ?? .zero)
-        if keep {
-            try repository.keep(name(path), by: Self.user, note: input.note ?? "", holding: lock, now: .now)
-        } else {
-            try repository.unkeep(name(path), holding: lock)
+    /// R10, for every copy of the archive.
+    func pin(_ input: BackupInput, _ keep: Bool, dryRun: Bool) async throws(BastionError) -> BackupKeepOutput {
+        let found = try await lookup(input).find(input.archive?.words.first ?? "latest")
+        guard found.copies[0].store != nil else { throw BastionError(.usage, "an archive on standard input cannot be pinned") }
+        let id = try await found.copies[0].fetch().manifest(identityFile: nil).id
+        for copy in found.copies where !dryRun {
+            try await copy.store?.setPin(keep ? .init(at: .now, by: Self.user, note: input.note ?? "") : nil, on: copy.name)
+        }
+        if let failure = found.failures.first {
+            throw BastionError(.incomplete, "not every location of \(id) could be reached", detail: failure.oneLine)
         }
         return BackupKeepOutput(id: id, keep: keep)
     }

@@ -6,15 +6,27 @@ import Operations
 
 /// list, show, verify, diff: they change nothing, but for the quarantine that is asked for.
 extension OfflineCommands {
-    func list(_ input: BackupInput) throws(BastionError) -> BackupListOutput {
-        let place = try place(input)
-        var rows: [(row: BackupListOutput.Row, entry: BackupRepository.Entry)] = []
-        for entry in try entries(place.repository) {
+    /// Copies of one archive that are in the same condition share a row.
+    func list(_ input: BackupInput) async throws(BastionError) -> BackupListOutput {
+        let lookup = try lookup(input)
+        let listing = try await lookup.list(lookup.stores)
+        var output = BackupListOutput(backups: [])
+        output.warnings = listing.warnings
+        for copy in listing.copies {
+            guard let entry = copy.entry, let location = copy.store?.location else { continue }
             if input.all != true {
-                guard entry.status == .good, entry.manifest?.cluster.name == place.clusterName else { continue }
+                guard entry.status == .good, lookup.clusterName == nil || entry.manifest?.cluster.name == lookup.clusterName else {
+                    continue
+                }
             }
             if let series = input.series, entry.manifest?.series != series { continue }
+            if let last = output.backups.last, (last.name, last.status, last.keep) == (entry.name, entry.status.rawValue, entry.isPinned) {
+                output.backups[output.backups.count - 1].locations.append(location)
+                continue
+            }
             var row = BackupListOutput.Row(name: entry.name, sizeBytes: entry.size, status: entry.status.rawValue, keep: entry.isPinned)
+            row.locations = [location]
+            row.encrypted = ArchiveName.isEncrypted(entry.name)
             if let manifest = entry.manifest {
                 row.id = manifest.id
                 row.createdAt = manifest.createdAt.description
@@ -22,84 +34,112 @@ extension OfflineCommands {
                 row.series = manifest.series
                 row.index = manifest.raft.index
                 row.mode = manifest.source.mode.rawValue
+                row.node = manifest.source.node
             }
-            rows.append((row, entry))
+            output.backups.append(row)
         }
-        rows.sort { a, b in
-            switch (a.entry.retained, b.entry.retained) {
-            case (let a?, let b?): b.isOlder(than: a)
-            case (let a, _): a != nil
-            }
-        }
-        return BackupListOutput(backups: rows.map(\.row))
-    }
-
-    /// A directory that was never written to holds nothing.
-    func entries(_ repository: BackupRepository) throws(BastionError) -> [BackupRepository.Entry] {
-        do throws(BastionError) { return try repository.list() } catch {
-            guard error.code == .notFound else { throw error }
-            return []
-        }
-    }
-
-    func show(_ input: BackupInput) throws(BastionError) -> BackupShowOutput {
-        let place = try place(input)
-        let path = try resolve(input.archive?.words.first ?? "latest", place)
-        let file = try ArchiveFile(path: path)
-        let manifest = try ArchiveReader.manifest(file)
-        var output = try JSONText.decode(BackupShowOutput.self, from: try CanonicalJSON.encode(manifest))
-        output.archive = .init(
-            path: path, sizeBytes: file.size, sha256: try file.sha256(), isSealed: try beside(path).sidecar(of: name(path)) != nil)
-        output.notIncluded = BackupShowOutput.neverIncluded
         return output
     }
 
-    func verify(_ input: BackupInput) throws(BastionError) -> BackupVerifyOutput {
-        let place = try place(input)
-        let level = ArchiveVerifier.Level(rawValue: input.level ?? "full") ?? .full
-        var paths: [String] = []
-        for word in input.archive?.words ?? [] { paths.append(try resolve(word, place)) }
-        if input.all == true {
-            paths += try entries(place.repository).filter { $0.status != .quarantined }.map { "\(place.repository.directory)/\($0.name)" }
-        } else if paths.isEmpty || input.latest == true {
-            paths.append(try resolve("latest", place))
+    /// Names the node that made the cluster's newest backup, if that is not in the list.
+    func addingNewestElsewhere(to list: BackupListOutput, _ input: BackupInput) async -> BackupListOutput {
+        guard input.dir == nil else { return list }
+        let records: [BackupRecordsOperation.Output.Row]
+        do throws(BastionError) {
+            let answer = try await BackupConnection(connect: connect).invoke(BackupRecordsOperation.definition.name, timeout: .seconds(2))
+            records = try JSONText.decode(BackupRecordsOperation.Output.self, from: answer).records
+        } catch {
+            // Listing works without a daemon.
+            return list
         }
-        var rows: [BackupVerifyOutput.Row] = []
-        for path in paths {
-            let repository = beside(path)
-            let report = try repository.verify(name(path), level: level)
-            rows.append(
-                BackupVerifyOutput.Row(
-                    id: report.manifest?.id ?? known(path)?.id, name: name(path), level: level.rawValue, result: report.outcome.rawValue,
-                    problems: report.findings))
-            if input.quarantine == true, report.outcome == .failed {
-                try repository.quarantine(name(path))
-                try repository.link(clusterName: place.clusterName)
+        let newest = records.first { $0.kind == "backup" && $0.succeeded && $0.series == input.series ?? $0.series }
+        guard let newest, !list.names.contains(newest.id) else { return list }
+        var list = list
+        list.warnings.append("the newest backup, \(newest.id), is not listed here: it was made on \(newest.node)")
+        return list
+    }
+
+    func show(_ input: BackupInput) async throws(BastionError) -> OperationResult {
+        let lookup = try lookup(input)
+        let found = try await lookup.find(input.archive?.words.first ?? "latest")
+        let stored = try await found.copies[0].fetch()
+        let manifest = try await stored.manifest(identityFile: lookup.identityFile)
+        var output = try JSONText.decode(BackupShowOutput.self, from: try CanonicalJSON.encode(manifest))
+        output.archive = .init(
+            path: found.copies[0].address, sizeBytes: stored.file.size, sha256: try stored.file.sha256(), isSealed: stored.checksum != nil)
+        output.notIncluded = BackupShowOutput.neverIncluded
+        var result = try OperationResult(output)
+        result.warnings += found.warnings
+        if lookup.identityFile == nil, try AgeEncryption.isEncrypted(stored.file) {
+            result.warnings.append("the archive is encrypted: labels and redacted secrets are shown only with --identity")
+        }
+        return result
+    }
+
+    func verify(_ input: BackupInput) async throws(BastionError) -> BackupVerifyOutput {
+        let lookup = try lookup(input)
+        var words = input.archive?.words ?? []
+        if input.all != true, words.isEmpty || input.latest == true { words.append("latest") }
+        var listings: [ArchiveLookup.Listing] = []
+        for word in words { listings.append(try await lookup.find(word)) }
+        if input.all == true {
+            var all = try await lookup.list(lookup.stores)
+            all.copies = all.copies.filter { $0.entry?.status != .quarantined }.sorted { $0.name < $1.name }
+            listings.append(all)
+        }
+        var output = BackupVerifyOutput(results: [])
+        output.warnings = listings.flatMap(\.warnings)
+        for copy in listings.flatMap(\.copies) {
+            if copy.store is RemoteStore { note("downloading \(copy.address)") }
+            let row = try await verify(copy, level: input.level.flatMap(ArchiveVerifier.Level.init), identityFile: lookup.identityFile)
+            output.results.append(row)
+            if input.quarantine == true, row.result == ArchiveVerifier.Outcome.failed.rawValue {
+                try await copy.store?.quarantine(copy.name, clusterName: lookup.clusterName)
             }
         }
-        return BackupVerifyOutput(results: rows)
+        // A location that cannot be read was not verified.
+        output.results += listings.flatMap(\.failures).map {
+            .init(id: nil, name: "-", level: input.level ?? "full", result: "inconclusive", problems: [$0.message])
+        }
+        return output
     }
 
-    private func known(_ path: String) -> BackupManifest? {
-        do { return try ArchiveReader.manifest(try ArchiveFile(path: path)) } catch { return nil }
+    /// - Parameter requested: nil for the most thorough level that is possible without an identity, if there is none.
+    private func verify(
+        _ copy: ArchiveCopy, level requested: ArchiveVerifier.Level?, identityFile: String?
+    ) async throws(BastionError) -> BackupVerifyOutput.Row {
+        let stored = try await copy.fetch()
+        let isChecksumOnly = try AgeEncryption.isEncrypted(stored.file) && identityFile == nil && requested == nil
+        let level = isChecksumOnly ? .quick : requested ?? .full
+        var row = BackupVerifyOutput.Row(id: nil, name: copy.name, level: level.rawValue, result: "inconclusive", problems: [])
+        row.location = copy.store?.location
+        // A damaged archive may have no readable id.
+        do { row.id = try await stored.manifest(identityFile: nil).id } catch { row.id = nil }
+        do throws(BastionError) {
+            let report = try await stored.verify(level: level, identityFile: identityFile).report
+            (row.id, row.result, row.problems) = (report.manifest?.id ?? row.id, report.outcome.rawValue, report.findings)
+            if isChecksumOnly { row.problems.append("encrypted: the content is verified only with --identity") }
+        } catch {
+            guard error.code == .preconditionFailed else { throw error }
+            row.problems = [error.oneLine]
+        }
+        return row
     }
 
-    func diff(_ input: BackupInput) throws(BastionError) -> BackupDiffOutput {
-        let place = try place(input)
-        let a = try state(try resolve(input.a ?? "", place))
-        let b = try state(try resolve(input.b ?? "", place))
+    func diff(_ input: BackupInput) async throws(BastionError) -> BackupDiffOutput {
+        let lookup = try lookup(input)
+        let a = try await lookup.open(input.a ?? "")
+        let b = try await lookup.open(input.b ?? "")
         var changes: [BackupDiffOutput.Change] = []
-        Self.compare(a.state, b.state, "", &changes)
-        return BackupDiffOutput(a: a.id, b: b.id, changes: changes)
+        Self.compare(try state(of: a), try state(of: b), "", &changes)
+        return BackupDiffOutput(a: a.manifest.id, b: b.manifest.id, changes: changes)
     }
 
-    /// The verified content of member 2.
-    private func state(_ path: String) throws(BastionError) -> (id: String, state: JSONValue) {
-        let repository = beside(path)
-        let report = try repository.verify(name(path), level: .full)
-        if let failure = report.failure { throw failure }
-        guard let manifest = report.manifest else { throw BastionError(.integrity, "the archive \"\(path)\" has no manifest") }
-        return (manifest.id, try JSONParser.parse(try ArchiveReader.member(ArchiveMember.state, of: try ArchiveFile(path: path))))
+    /// With redacted settings put back, so that they do not look unset. Archives of older versions are redacted here.
+    private func state(of archive: VerifiedArchive) throws(BastionError) -> JSONValue {
+        var state = try JSONParser.parse(try ArchiveReader.member(ArchiveMember.state, of: archive.file))
+        for (name, value) in archive.manifest.secrets.settings { state.set(.string(value), at: ["pgconfig", "values", name]) }
+        return Redactor().redact(json: state)
     }
 
     private static func compare(_ a: JSONValue, _ b: JSONValue, _ path: String, _ changes: inout [BackupDiffOutput.Change]) {
@@ -126,14 +166,4 @@ extension OfflineCommands {
     }
 
     private static func text(_ value: JSONValue) -> String { String(decoding: value.bytes, as: UTF8.self) }
-
-    // MARK: paths
-
-    /// The repository that an archive named by its path lies in.
-    func beside(_ path: String) -> BackupRepository {
-        let folder = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
-        return BackupRepository(directory: folder.isEmpty ? "/" : folder, reload: StateReloading.reload)
-    }
-
-    func name(_ path: String) -> String { path.lastIndex(of: "/").map { String(path[path.index(after: $0)...]) } ?? path }
 }

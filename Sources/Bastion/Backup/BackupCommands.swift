@@ -16,14 +16,14 @@ extension OfflineCommands {
         let input = try JSONText.decode(BackupInput.self, from: input)
         switch operation {
         case BackupOperations.create.name: return try await create(input, dryRun: dryRun)
-        case BackupOperations.list.name: return try OperationResult(try list(input))
-        case BackupOperations.show.name: return try OperationResult(try show(input))
-        case BackupOperations.verify.name: return try OperationResult(try verify(input))
+        case BackupOperations.list.name: return try OperationResult(await addingNewestElsewhere(to: try await list(input), input))
+        case BackupOperations.show.name: return try await show(input)
+        case BackupOperations.verify.name: return try OperationResult(try await verify(input))
         case BackupOperations.drill.name: return try OperationResult(try await drill(input))
-        case BackupOperations.prune.name: return try OperationResult(try prune(input, dryRun: dryRun))
-        case BackupOperations.keep.name: return try OperationResult(try pin(input, true, dryRun: dryRun))
-        case BackupOperations.unkeep.name: return try OperationResult(try pin(input, false, dryRun: dryRun))
-        case BackupOperations.diff.name: return try OperationResult(try diff(input))
+        case BackupOperations.prune.name: return try OperationResult(try await prune(input, dryRun: dryRun))
+        case BackupOperations.keep.name: return try OperationResult(try await pin(input, true, dryRun: dryRun))
+        case BackupOperations.unkeep.name: return try OperationResult(try await pin(input, false, dryRun: dryRun))
+        case BackupOperations.diff.name: return try OperationResult(try await diff(input))
         default: throw BastionError(.internal, "\"\(operation)\" is no operation on backups")
         }
     }
@@ -39,21 +39,16 @@ extension OfflineCommands {
         }
     }
 
-    /// Reading an archive works also where there is no configuration file, with `--dir` or a path.
-    func place(_ input: BackupInput) throws(BastionError) -> (repository: BackupRepository, clusterName: String) {
-        if access(configurationPath, F_OK) != 0, let directory = input.dir {
-            return (BackupRepository(directory: directory, reload: StateReloading.reload), "main")
+    /// Reading archives needs no configuration file, and a broken one matters only if it has to name the location.
+    func lookup(_ input: BackupInput) throws(BastionError) -> ArchiveLookup {
+        let words = (input.archive?.words ?? []) + [input.a, input.b].compactMap { $0 }
+        var loaded: NodeConfiguration?
+        do throws(BastionError) { loaded = try configuration() } catch {
+            let namesLocation = input.dir != nil || !words.isEmpty && words.allSatisfy(ArchiveLookup.isAddress)
+            let isAbsent = configurationPath == NodeConfiguration.defaultPath && access(configurationPath, F_OK) != 0 && errno == ENOENT
+            guard namesLocation || isAbsent else { throw error }
         }
-        let configuration = try configuration()
-        return (repository(input.dir ?? configuration.backup.directory, configuration), configuration.cluster.name)
-    }
-
-    func repository(_ directory: String, _ configuration: NodeConfiguration) -> BackupRepository {
-        let passed = passed
-        var repository = BackupRepository(directory: directory, reload: StateReloading.reload) { passed(.repository($0)) }
-        repository.requireMount = configuration.backup.requiresMount
-        repository.newDirectoryOwner = configuration.postgresql?.dataDirectory ?? configuration.raft.dataDirectory
-        return repository
+        return try ArchiveLookup(location: input.dir, identity: input.identity, configuration: loaded)
     }
 
     func policy(_ configuration: NodeConfiguration, keepWithin: Duration?) -> RetentionPolicy {
@@ -68,26 +63,11 @@ extension OfflineCommands {
         policy.minRedundancy = retention.minimumRedundancy
         return policy
     }
+}
 
-    /// The lock, waited for as long as the operator wants.
-    func lock(_ repository: BackupRepository, wait: Duration) throws(BastionError) -> BackupRepository.Lock {
-        let deadline = ContinuousClock.now + wait
-        while true {
-            do throws(BastionError) {
-                return try repository.lock()
-            } catch {
-                guard error.code == .locked, ContinuousClock.now < deadline else { throw error }
-                pause(milliseconds: 100)
-            }
-        }
-    }
-
-    func resolve(_ word: String, _ place: (repository: BackupRepository, clusterName: String)) throws(BastionError) -> String {
-        guard word.hasPrefix("@") else { return try place.repository.resolve(word, clusterName: place.clusterName) }
-        let milliseconds = try TimeArgument.milliseconds(String(word.dropFirst()), now: ArchiveTime.now.description, field: "archive")
-        let exact = ArchiveTime(seconds: milliseconds / 1_000)
-        return try place.repository.resolve("@\(exact)", clusterName: place.clusterName)
-    }
+extension BastionError {
+    /// Message, detail and hint, for a list of failures.
+    var oneLine: String { [message, detail].compactMap { $0 }.joined(separator: ": ") + (hint.map { " (\($0))" } ?? "") }
 }
 
 /// The points of `backup create` at which a crash is tested, those of the repository among them.

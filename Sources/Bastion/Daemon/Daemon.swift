@@ -171,6 +171,9 @@ package final class Daemon: Sendable {
                         path: path, live: live, driver: driver, transport: transport, postgres: postgres, guardLink: guardLink
                     ).diagnosis(topics)
                 },
+                storeBackup: { (options) async throws(BastionError) in
+                    try await AllNodesBackup.storeOnThisNode(options: options, configurationPath: path)
+                },
                 inspect: {
                     [inspector = NodeInspector(driver: driver, postgres: postgres)] (inspection, metadata) async throws(BastionError) in
                     try await inspector.answer(inspection, metadata)

@@ -19,6 +19,7 @@ package final class NodeDesk: Sendable {
         var incarnation: String
         var announceAddress: @Sendable () async throws(BastionError) -> String
         var diagnose: @Sendable ([DiagnosisTopic]) async -> NodeDiagnosis
+        var storeBackup: @Sendable ([String]) async throws(BastionError) -> String
         var inspect: @Sendable (Inspection, RequestMetadata) async throws(BastionError) -> InspectionReply
     }
 
@@ -51,6 +52,7 @@ package final class NodeDesk: Sendable {
             return .done("the daemon ends and is started again by its supervisor")
         case .incarnation: return .text(services.incarnation)
         case .announceAddress: return .done(try await services.announceAddress())
+        case .storeBackup(let options): return .text(try await services.storeBackup(options))
         case .diagnose(let topics): return .diagnosis(await services.diagnose(topics))
         }
     }

@@ -56,14 +56,14 @@ package struct SupportBundle: Sendable {
         let reason = try await addCluster()
         if let reason { await addOfflineDoctor(reason) }
         await addJournal()
-        addBackups()
+        await addBackups()
         let name = "pgbastion-support-\(node ?? "unknown")-\(now.compact)"
         let path = target(name)
-        let filter = SecretFilter(secrets: secrets)
+        let redactor = Redactor(secrets: secrets)
         if options.redacts {
-            for index in members.indices { members[index].bytes = filter.clean(members[index].bytes) }
-            missing = missing.map { ($0.path, filter.clean($0.reason)) }
-            warnings = warnings.map(filter.clean)
+            for index in members.indices { members[index].bytes = Self.redacted(members[index], by: redactor) }
+            missing = missing.map { ($0.path, redactor.redact(text: $0.reason)) }
+            warnings = warnings.map(redactor.redact(text:))
         } else {
             warnings.append("the bundle holds the passwords and tokens of the configuration in clear text")
         }
@@ -73,6 +73,12 @@ package struct SupportBundle: Sendable {
         return OperationResult(
             text: "\(path)  \(SizeValue(bytes: UInt64(size)))  \(files.count) files",
             data: .record([("path", .string(path)), ("size_bytes", .number("\(size)"))]), warnings: warnings)
+    }
+
+    private static func redacted(_ member: FileBundle.Member, by redactor: Redactor) -> [UInt8] {
+        let text = String(decoding: member.bytes, as: UTF8.self)
+        guard member.path.hasSuffix(".json"), let json = JSONValue(parsing: text) else { return Array(redactor.redact(text: text).utf8) }
+        return redactor.redact(json: json).bytes
     }
 
     /// Absolute, so that it means the same to whoever reads the answer.
@@ -167,14 +173,16 @@ package struct SupportBundle: Sendable {
         add(path, text)
     }
 
-    private mutating func addBackups() {
+    private mutating func addBackups() async {
         let path = "backups.json"
         do throws(BastionError) {
             let connect = connect
             let commands = OfflineCommands(configurationPath: configurationPath, connect: connect, note: { _ in })
             var input = BackupInput()
             input.all = true
-            members.append(.init(path, try JSONText.encode(try commands.list(input))))
+            input.dir = try commands.configuration().backup.directory
+            let list = try await commands.list(input)
+            members.append(.init(path, try JSONText.encode(list)))
         } catch {
             missing.append((path, error.message))
         }

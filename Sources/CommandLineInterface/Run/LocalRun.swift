@@ -17,10 +17,20 @@ struct LocalRun: Sendable {
 
     func run() async -> Int32 {
         do throws(BastionError) {
+            try refuseURLsAsPaths()
             let result = try await perform()
             return result.isPrinted ? result.exitStatus : show(result, nil)
         } catch {
             return show(nil, error)
+        }
+    }
+
+    /// Otherwise `--out s3://bucket` would create a local directory named `s3:`.
+    private func refuseURLsAsPaths() throws(BastionError) {
+        let takesBackupLocation = ["backup", "restore"].contains(where: command.definition.name.hasPrefix)
+        for name in ["out", "to", "temp", "data_dir", "bin_dir"] + (takesBackupLocation ? [] : ["dir"])
+        where arguments.list(name).contains(where: BackupLocation.isURL) {
+            throw BastionError(.usage, "--\(name.replacing("_", with: "-")) takes a path on this machine, not a URL")
         }
     }
 

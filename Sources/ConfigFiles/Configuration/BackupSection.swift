@@ -9,11 +9,15 @@ extension NodeConfiguration {
         package var drillMaxAge = Duration.seconds(100 * 86400)
         package var requiresMount = false
         package var copyTo: [String] = []
+        package var rcloneConfiguration: String?
+        package var recipients: [String] = []
+        package var identityFile: String?
         package var includesRunbooks = true
         package var lockWait = Duration.zero
         package var splay = Duration.zero
         package var pingURL: Secret?
         package var textfile: String?
+        package init() {}
     }
 
     package struct Retention: Sendable, Hashable {
@@ -24,6 +28,29 @@ extension NodeConfiguration {
         package var monthly = 12
         package var within = Duration.seconds(7 * 86400)
         package var minimumRedundancy = 3
+    }
+}
+
+extension ValueKind where Value == [String] {
+    /// Unlike other kinds, it does not quote a wrong value, which may contain credentials.
+    fileprivate static var backupLocations: ValueKind {
+        let list = ValueKind.list(of: "an absolute path or an off-site location") { $0 }
+        return ValueKind(expected: list.expected, form: list.form, isList: true) { reader in
+            guard let values = list.read(reader) else { return nil }
+            do throws(BastionError) {
+                for value in values where !value.hasPrefix("/") {
+                    guard case .remote = try BackupLocation(parsing: value) else {
+                        throw BastionError(.usage, "a value is not \(list.expected)", hint: "use \(BackupLocation.forms)")
+                    }
+                }
+                return values
+            } catch {
+                reader.collector.error("\"\(reader.name)\": \(error.message)", at: reader.node.position, hint: error.hint)
+                return nil
+            }
+        } show: {
+            list.show($0)
+        }
     }
 }
 
@@ -48,8 +75,20 @@ extension ConfigurationKey {
         Self("backup.drill_max_age", \.backup.drillMaxAge, .duration(times), "the same for restore drills", .reload),
         Self("backup.require_mount", \.backup.requiresMount, .flag, "refuse a directory on the root file system", .reload),
         Self(
-            "backup.copy_to", \.backup.copyTo, .list(of: "an absolute path", .path) { $0.hasPrefix("/") ? $0 : nil },
-            "further directories", .reload, standard: "empty", example: "[/mnt/backup/pgbastion]"),
+            "backup.copy_to", \.backup.copyTo, .backupLocations, "further directories and off-site locations", .reload,
+            standard: "empty", example: "[/mnt/backup/pgbastion]"),
+        Self(
+            "backup.rclone_config", \.backup.rcloneConfiguration, .optional(.path), "file that defines rclone remotes", .reload,
+            standard: "rclone's default", example: "/etc/pgbastion/rclone.conf"),
+        Self(
+            "backup.encrypt_to", \.backup.recipients,
+            .list(of: "an age or SSH public key, or the absolute path of a file of them") { text in
+                ["age1", "ssh-", "/"].contains(where: text.hasPrefix) ? text : nil
+            }, "backups are encrypted with age for these recipients", .reload, standard: "no encryption",
+            example: "[/etc/pgbastion/backup-recipients]"),
+        Self(
+            "backup.identity_file", \.backup.identityFile, .optional(.path), "age private key that decrypts backups", .reload,
+            example: "/etc/pgbastion/backup-identity"),
         Self("backup.include_runbooks", \.backup.includesRunbooks, .flag, "runbooks are saved as well", .reload),
         Self("backup.lock_wait", \.backup.lockWait, .duration(times), "wait for another backup", .reload),
         Self("backup.splay", \.backup.splay, .duration(times), "random delay before the start", .reload),

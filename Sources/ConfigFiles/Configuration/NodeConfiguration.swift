@@ -53,8 +53,11 @@ extension NodeConfiguration {
     /// Every key that has a value, in the order of the reference.
     package var settings: [ConfigurationSetting] {
         ConfigurationKey.all.compactMap { key in
-            key.show(self).map {
-                ConfigurationSetting(key: key.name, value: $0.text, secret: $0.secret, isClusterWide: key.traits.contains(.cluster))
+            key.show(self).map { shown in
+                let value = Redactor().redact(text: shown.text)
+                return ConfigurationSetting(
+                    key: key.name, value: value, secret: shown.secret ?? (value == shown.text ? nil : Secret(shown.text)),
+                    isClusterWide: key.traits.contains(.cluster))
             }
         }
     }

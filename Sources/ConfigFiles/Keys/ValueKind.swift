@@ -52,8 +52,12 @@ struct ValueKind<Value: Sendable>: Sendable {
     ) -> Self where Value == [Element] {
         Self(expected: expected, form: form, isList: true) {
             $0.list(expected) { text, _ in parse(text) }
-        } show: {
-            ShownValue(text: $0.count == 1 ? "\($0[0])" : "[\($0.map { "\($0)" }.joined(separator: ", "))]")
+        } show: { values in
+            let words = values.map { "\($0)" }
+            let shown = Redactor().redact(arguments: words)
+            return ShownValue(
+                text: shown.count == 1 ? shown[0] : "[\(shown.joined(separator: ", "))]",
+                secret: shown == words ? nil : Secret(words.joined(separator: "\n")))
         }
     }
 }

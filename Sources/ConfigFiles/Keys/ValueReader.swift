@@ -14,7 +14,7 @@ struct ValueReader {
         if let value = parse(text, isPlain) { return value }
         let isQuoted = !isPlain && parse(text, true) != nil
         collector.error(
-            "\"\(name)\" is \"\(Diagnostic.excerpt(text))\", which is not \(expected)", at: node.position,
+            "\"\(name)\" is \"\(Diagnostic.excerpt(Redactor().redact(text: text)))\", which is not \(expected)", at: node.position,
             hint: isQuoted ? "remove the quotes" : nil)
         return nil
     }

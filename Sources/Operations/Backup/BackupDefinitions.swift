@@ -6,7 +6,7 @@ package enum BackupOperations {
     package static let definitions = [create, list, show, verify, drill, prune, keep, unkeep, diff].map { operation in
         var operation = operation
         let name = operation.name
-        operation.command.isConnected = [create.name, drill.name].contains(name)
+        operation.command.isConnected = [create.name, list.name, drill.name].contains(name)
         operation.command.outputSchema = { outputSchema(of: name) }
         return operation
     }
@@ -31,15 +31,20 @@ package enum BackupOperations {
         discussion: """
             A consistent copy at one log index that a quorum has confirmed, built by the daemon, verified here before it gets
             its name. Then retention removes what the policy no longer keeps. --stale takes the state of any reachable node,
-            --offline that of a stopped daemon's directory. A backup holds no PostgreSQL data and no secrets.
+            --offline that of a stopped daemon's directory. A backup holds no PostgreSQL data, and recognized secrets are redacted.
+            A location is a directory, s3://BUCKET/PATH, sftp://USER@HOST/PATH, USER@HOST:PATH, RCLONE-REMOTE:PATH, or - for
+            standard output. Off-site copies need rclone; each is read back and compared.
             """,
         parameters: [
             ParameterDefinition(name: "series", kind: .text, help: "archives of one series replace one another", defaultText: "default"),
             ParameterDefinition(
                 name: "label", kind: .textList, help: "KEY=VALUE kept in the manifest; may be repeated", example: "change=1234"),
             ParameterDefinition(
-                name: "dir", kind: .text, help: "directory to store it in instead of backup.dir", example: "/backup/pgbastion"),
-            ParameterDefinition(name: "copy_to", kind: .textList, help: "a further directory to store it in; may be repeated"),
+                name: "dir", kind: .text, help: "location to store it in instead of backup.dir", example: "/backup/pgbastion"),
+            ParameterDefinition(name: "copy_to", kind: .textList, help: "a further location to store it in; may be repeated"),
+            ParameterDefinition(
+                name: "encrypt_to", kind: .textList, help: "age public key or file of keys, instead of backup.encrypt_to; may be repeated"),
+            ParameterDefinition(name: "all_nodes", kind: .flag, help: "every node stores one in its own configured locations"),
             ParameterDefinition(name: "keep", kind: .flag, help: "never remove this archive"),
             ParameterDefinition(name: "note", kind: .text, help: "why it is kept"),
             ParameterDefinition(name: "no_prune", kind: .flag, help: "remove nothing"),
@@ -55,6 +60,7 @@ package enum BackupOperations {
             ParameterDefinition(name: "if_leader", kind: .flag, help: "do nothing on a node that does not lead"),
             ParameterDefinition(
                 name: "once_per", kind: .duration, help: "do nothing when a node has stored one in this window", example: "1d"),
+            ParameterDefinition(name: "leader_wait", kind: .duration, help: "how long to wait for a Raft leader", defaultText: "20s"),
             ParameterDefinition(name: "splay", kind: .duration, help: "wait a random part of this time first", example: "5m"),
             ParameterDefinition(name: "lock_wait", kind: .duration, help: "how long to wait for another backup or prune", example: "30s"),
         ],
@@ -62,11 +68,11 @@ package enum BackupOperations {
         errorCodes: [.noLeader, .incomplete, .locked, .integrity, .io, .invalidConfiguration, .nodeRunning],
         examples: [
             "pgbastion backup", "pgbastion backup create --series pre-upgrade", "pgbastion backup -q --if-leader --splay 5m",
-            "pgbastion backup create --offline",
+            "pgbastion backup create --offline", "pgbastion backup --copy-to s3://bucket/pgbastion", "pgbastion backup --all-nodes",
         ], aliases: ["backup"])
 
     package static let list = OperationDefinition(
-        name: "backup.list", summary: "list the backups in the directory",
+        name: "backup.list", summary: "list the local and off-site backups",
         parameters: [
             directory, ParameterDefinition(name: "series", kind: .text, help: "only this series"),
             ParameterDefinition(name: "all", kind: .flag, help: "also other clusters, unsealed and quarantined archives"),
@@ -75,7 +81,7 @@ package enum BackupOperations {
 
     package static let show = OperationDefinition(
         name: "backup.show", summary: "show what a backup contains, and what it does not",
-        parameters: [archive(required: true), directory],
+        parameters: [archive(required: true), directory, identity],
         scope: .offline, errorCodes: [.notFound, .integrity, .invalidData],
         examples: ["pgbastion backup show latest", "pgbastion backup show @2026-02-15T02:00Z"])
 
@@ -84,12 +90,12 @@ package enum BackupOperations {
         discussion: "Changes nothing unless --quarantine is given. Ends with 2 when an archive that is right has no sidecar.",
         parameters: [
             ParameterDefinition(
-                name: "archive", kind: .textList, help: "path, id, latest, latest-verified or @TIME; default latest", position: 0),
+                name: "archive", kind: .textList, help: "path, URL, id, latest, latest-verified or @TIME; default latest", position: 0),
             ParameterDefinition(name: "latest", kind: .flag, help: "the newest good backup (the default)"),
             ParameterDefinition(name: "all", kind: .flag, help: "every archive in the directory"),
             ParameterDefinition(
                 name: "level", kind: .choice, help: "quick: only the hash of the file", defaultText: "full", choices: ["quick", "full"]),
-            ParameterDefinition(name: "quarantine", kind: .flag, help: "put archives that fail aside"), directory,
+            ParameterDefinition(name: "quarantine", kind: .flag, help: "put archives that fail aside"), directory, identity,
         ],
         scope: .offline, errorCodes: [.integrity, .invalidData, .notFound],
         examples: ["pgbastion backup verify", "pgbastion backup verify --all --level quick"])
@@ -133,15 +139,18 @@ package enum BackupOperations {
         name: "backup.diff", summary: "show how the state differs between two backups",
         parameters: [
             ParameterDefinition(name: "a", kind: .text, help: "older archive", isRequired: true, position: 0),
-            ParameterDefinition(name: "b", kind: .text, help: "newer archive", isRequired: true, position: 1), directory,
+            ParameterDefinition(name: "b", kind: .text, help: "newer archive", isRequired: true, position: 1), directory, identity,
         ],
         scope: .offline, errorCodes: [.notFound, .integrity, .invalidData], examples: ["pgbastion backup diff @2026-02-15T02:00Z latest"])
 
-    package static let directory = ParameterDefinition(name: "dir", kind: .text, help: "directory instead of backup.dir")
+    package static let directory = ParameterDefinition(
+        name: "dir", kind: .text, help: "directory or off-site location instead of the configured ones")
+    package static let identity: ParameterDefinition = ParameterDefinition(
+        name: "identity", kind: .text, help: "file with the age private key, instead of backup.identity_file")
 
     private static func archive(required: Bool) -> ParameterDefinition {
         ParameterDefinition(
-            name: "archive", kind: .text, help: "path, id, latest, latest-verified or @TIME", isRequired: required, position: 0,
+            name: "archive", kind: .text, help: "path, URL, id, latest, latest-verified or @TIME", isRequired: required, position: 0,
             defaultText: required ? nil : "latest")
     }
 }

@@ -20,6 +20,10 @@ package struct BackupInput: Codable, Sendable {
     package var oncePer: DurationValue?
     package var splay: DurationValue?
     package var lockWait: DurationValue?
+    package var leaderWait: DurationValue?
+    package var allNodes: Bool?
+    package var encryptTo: [String]?
+    package var identity: String?
     package var all: Bool?
     package var latest: Bool?
     package var level: String?

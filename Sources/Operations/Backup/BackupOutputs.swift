@@ -2,6 +2,15 @@ import ClusterModel
 
 /// `backup create`
 package struct BackupCreateOutput: OperationOutput {
+    package struct Node: Codable, Sendable {
+        package var node: String
+        @Nullable package var id: String?
+        @Nullable package var path: String?
+        package var copies: [String] = []
+        @Nullable package var error: String?
+        package init(node: String) { self.node = node }
+    }
+
     /// Why nothing was stored; every other field about an archive is null then.
     @Nullable package var skipped: String?
     @Nullable package var id: String?
@@ -19,7 +28,10 @@ package struct BackupCreateOutput: OperationOutput {
     package var pruned: [String] = []
     /// Good archives of the series afterwards.
     package var kept = 0
-    /// Directories that hold a copy.
+    package var encrypted: Bool = false
+    /// With `--all-nodes`; the fields about a single archive are null then.
+    package var nodes: [Node] = []
+    /// Locations that hold a copy.
     package var copies: [String] = []
     package var durationSeconds = 0.0
     package var warnings: [String] = []
@@ -30,10 +42,16 @@ package struct BackupCreateOutput: OperationOutput {
         self.skipped = skipped
     }
 
-    package var names: [String] { id.map { [$0] } ?? [] }
+    package var names: [String] { id.map { [$0] } ?? nodes.compactMap(\.id) }
+    package var exitStatus: Int32 { nodes.contains { $0.error != nil } ? ErrorCode.incomplete.exitStatus : 0 }
 
     package var text: String {
         if let skipped { return "skipped: \(skipped)" }
+        guard nodes.isEmpty else {
+            var table = TextTable("NODE", "RESULT", "COPIES", "ARCHIVE")
+            for row in nodes { table.add(row.node, row.error == nil ? "verified" : "failed", "\(row.copies.count)", row.path ?? "-") }
+            return table.text
+        }
         var agreed = "digest agreed by \(agreedBy.joined(separator: ", "))"
         if agreedBy.isEmpty { agreed = mode }
         if !unreachable.isEmpty { agreed += "; not asked: \(unreachable.joined(separator: ", "))" }
@@ -59,6 +77,10 @@ package struct BackupListOutput: OperationOutput {
         /// `good`, `unsealed`, `damaged`, `unreadable`, `quarantined`
         package var status: String
         package var keep: Bool
+        /// The node that made it.
+        @Nullable package var node: String?
+        package var encrypted: Bool = false
+        package var locations: [String] = []
         package init(name: String, sizeBytes: Int64, status: String, keep: Bool) {
             self.name = name
             self.sizeBytes = sizeBytes
@@ -67,16 +89,17 @@ package struct BackupListOutput: OperationOutput {
         }
     }
     package var backups: [Row]
+    package var warnings: [String] = []
     package init(backups: [Row]) { self.backups = backups }
     package var names: [String] { backups.compactMap(\.id) }
     package var text: String {
         guard !backups.isEmpty else { return "no backups" }
-        var table = TextTable("ID", "CREATED", "SERIES", "INDEX", "SIZE", "VERIFIED", "KEEP")
+        var table = TextTable("ID", "CREATED", "SERIES", "INDEX", "SIZE", "VERIFIED", "KEEP", "NODE", "LOCATION")
         for row in backups {
             table.add([
                 row.id ?? row.name, row.createdAt ?? "-", row.series ?? "-", row.index.map { "\($0)" } ?? "-",
                 SizeValue(bytes: UInt64(clamping: row.sizeBytes)).description, row.status == "good" ? "yes" : row.status,
-                row.keep ? "yes" : "-",
+                row.keep ? "yes" : "-", row.node ?? "-", row.locations.map { $0.prefix { $0 != "?" } }.joined(separator: ", "),
             ])
         }
         return table.text
@@ -92,6 +115,7 @@ package struct BackupVerifyOutput: OperationOutput {
         /// `passed`, `unsealed`, `inconclusive`, `failed`, `unsupported`
         package var result: String
         package var problems: [String]
+        @Nullable package var location: String?
         package init(id: String?, name: String, level: String, result: String, problems: [String]) {
             self.id = id
             self.name = name
@@ -101,6 +125,7 @@ package struct BackupVerifyOutput: OperationOutput {
         }
     }
     package var results: [Row]
+    package var warnings: [String] = []
     package var ok: Bool { results.allSatisfy { $0.result == "passed" } }
     package init(results: [Row]) { self.results = results }
     package var names: [String] { results.map { $0.id ?? $0.name } }
@@ -112,9 +137,10 @@ package struct BackupVerifyOutput: OperationOutput {
     }
     package var text: String {
         guard !results.isEmpty else { return "no backups" }
+        let showsLocation = Set(results.map(\.location)).count > 1
         return results.map { row in
-            ([row.id ?? row.name, row.level, row.result] + (row.problems.isEmpty ? [] : [row.problems.joined(separator: "; ")]))
-                .joined(separator: "  ")
+            [row.id ?? row.name, row.level, row.result, showsLocation ? row.location ?? "" : "", row.problems.joined(separator: "; ")]
+                .filter { !$0.isEmpty }.joined(separator: "  ")
         }.joined(separator: "\n")
     }
 }
@@ -145,6 +171,7 @@ package struct BackupPruneOutput: OperationOutput {
         /// `keep`, `delete`, `ignore`
         package var decision: String
         package var reasons: [String]
+        @Nullable package var location: String?
         package init(name: String, id: String?, decision: String, reasons: [String]) {
             self.name = name
             self.id = id
@@ -165,8 +192,8 @@ package struct BackupPruneOutput: OperationOutput {
     package var names: [String] { deleted }
     package var text: String {
         guard !archives.isEmpty else { return "no backups" }
-        var table = TextTable("ARCHIVE", "DECISION", "REASONS")
-        for row in archives { table.add([row.id ?? row.name, row.decision, row.reasons.joined(separator: "; ")]) }
+        var table = TextTable("ARCHIVE", "DECISION", "REASONS", "LOCATION")
+        for row in archives { table.add([row.id ?? row.name, row.decision, row.reasons.joined(separator: "; "), row.location ?? "-"]) }
         return table.text
     }
 }

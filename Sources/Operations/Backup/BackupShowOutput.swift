@@ -36,7 +36,10 @@ package struct BackupShowOutput: OperationOutput {
         @Nullable package var primary: String?
         @Nullable package var timeline: Int64?
     }
-    package struct Redacted: Codable, Sendable { package var path: String }
+    package struct Redacted: Codable, Sendable {
+        package var path: String
+        package var value: String?
+    }
     package struct Secrets: Codable, Sendable {
         package var included: Bool
         package var redacted: [Redacted]
@@ -112,7 +115,9 @@ package struct BackupShowOutput: OperationOutput {
         if let archive { table.add("file", "\(archive.path) (\(SizeValue(bytes: UInt64(clamping: archive.sizeBytes))))") }
         var lines = [table.text, "", "contains:"]
         lines += files.map { "  \($0.path)  \(SizeValue(bytes: UInt64(clamping: $0.size)))  \(Self.meaning[$0.path] ?? "site runbook")" }
-        if !secrets.redacted.isEmpty { lines += ["redacted:"] + secrets.redacted.map { "  \($0.path)" } }
+        if !secrets.redacted.isEmpty {
+            lines += ["redacted:"] + secrets.redacted.map { "  \($0.path)\($0.value.map { " = \($0)" } ?? "")" }
+        }
         return (lines + ["not included:"] + (notIncluded ?? []).map { "  \($0)" }).joined(separator: "\n")
     }
 }

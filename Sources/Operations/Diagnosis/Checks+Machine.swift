@@ -186,8 +186,11 @@ extension DiagnosisCheck {
         ) { standing, _ in
             guard let last = standing.last else { return .fail("the catalogue of the cluster knows no backup") }
             guard last.isVerified else { return .fail("backup \(last.id) is not verified") }
+            guard last.copiesFailed == 0 else {
+                return .fail("backup \(last.id) is on \(last.node), but \(last.copiesFailed) of its copies failed")
+            }
             let failed = standing.attempts.filter { !$0.record.isSuccess }
-            guard let failure = failed.first else { return .ok("backup \(last.id) was verified when it was made") }
+            guard let failure = failed.first else { return .ok("backup \(last.id) was verified when it was made, on \(last.node)") }
             return .fail("the last backup of series \(failure.series) on \(failure.record.node) ended with \(failure.record.exitStatus)")
         },
         catalogued(
@@ -205,7 +208,7 @@ extension DiagnosisCheck {
         ) { standing, facts in
             guard let last = standing.last else { return .fail("the catalogue of the cluster knows no backup") }
             let wanted = max(1, facts.minRedundancy ?? 3)
-            let text = "\(last.goodCount) good backups of series \(last.series)"
+            let text = "\(last.goodCount) good backups of series \(last.series) on \(last.node)"
             return last.goodCount >= wanted ? .ok(text) : .fail("\(text), wanted are \(wanted)")
         },
     ]

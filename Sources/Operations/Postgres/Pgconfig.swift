@@ -99,6 +99,32 @@ package struct PgconfigChange: Sendable {
 
     package func carryOut(in context: OperationContext) async throws(BastionError) -> PgconfigOutput {
         let view = await context.gateway.view()
+        return try await keepingRedactedValues(of: view).commit(view, in: context)
+    }
+
+    /// A client that reads the settings and writes them back leaves the secrets unchanged. The mark itself is never stored.
+    private func keepingRedactedValues(of view: ClusterView) throws(BastionError) -> PgconfigChange {
+        var change = self
+        for (name, value) in set.sorted(by: { $0.key < $1.key }) where value.contains(Redactor.mark) {
+            guard let present = view.postgresParameters?.values[name], Redactor().redact(value: present, named: name) == value else {
+                throw BastionError(
+                    .invalidData, "\(name): the value contains \(Redactor.mark)", detail: "Nothing was changed.",
+                    hint: "replace \(Redactor.mark) with the secret")
+            }
+            change.set[name] = present
+        }
+        return change
+    }
+
+    /// The leader's step for a setting is `NAME: OLD -> NEW`.
+    private func redacted(step: String, _ view: ClusterView) -> String {
+        let name = String(step.prefix { $0 != ":" })
+        guard set[name] != nil || unset.contains(name) else { return step }
+        let values = [view.postgresParameters?.values[name], set[name]].map { $0.map { Redactor().redact(value: $0, named: name) } }
+        return "\(name): " + values.map { $0 ?? "not managed" }.joined(separator: " -> ")
+    }
+
+    private func commit(_ view: ClusterView, in context: OperationContext) async throws(BastionError) -> PgconfigOutput {
         let refusal = PostgresParameterRules.refusal(set: Set(set.keys), unset: Set(unset), overrides: context.overrides)
         if let refusal { throw refusal }
         try refuseLessThanSlotsNeed(view)
@@ -108,6 +134,7 @@ package struct PgconfigChange: Sendable {
         if let plan = reply.plan {
             var output = PgconfigOutput(view)
             output.plan = plan
+            output.plan?.steps = plan.steps.map { redacted(step: $0, view) }
             output.plan?.checks.append(PlanCheck("pgconfig.allowed", true, or: ""))
             return output
         }

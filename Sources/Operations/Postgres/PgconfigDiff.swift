@@ -43,7 +43,9 @@ package enum PgconfigDiffOperation: CatalogueOperation {
                 let fact = facts.first { $0.name == name }
                 let holdsLevel = name == PostgresParameterRules.walLevel && view.logicalSlot(on: node) != nil
                 guard let reason = reason(name, value, fact, holdsLevel: holdsLevel) else { continue }
-                output.differences.append(.init(node: node, setting: name, wanted: value, actual: fact?.value, reason: reason))
+                let shown = { (value: String) in Redactor().redact(value: value, named: name) }
+                output.differences.append(
+                    .init(node: node, setting: name, wanted: shown(value), actual: fact.map { shown($0.value) }, reason: reason))
             }
         }
         return output

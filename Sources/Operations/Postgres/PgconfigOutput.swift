@@ -22,7 +22,7 @@ package struct PgconfigOutput: OperationOutput {
 
     package init(_ view: ClusterView, only names: [String] = [], changed: Bool = false) {
         let record = view.postgresParameters
-        parameters = (record?.values ?? [:]).filter { names.isEmpty || names.contains($0.key) }
+        parameters = Redactor().redact(settings: record?.values ?? [:]).filter { names.isEmpty || names.contains($0.key) }
         version = record?.version ?? 0
         updatedAt = record?.updatedAt
         updatedBy = record?.updatedBy

@@ -19,7 +19,7 @@ struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {
         let result = try await commands(arguments, terminal).run(definition, arguments.input(of: definition.parameters))
         let isSilent = arguments.flag("quiet") && definition.risk != .reads && definition.name.hasPrefix("backup.")
         let isText = !["json", "jsonl", "yaml", "name"].contains(arguments.text("output") ?? "table")
-        return isSilent && isText ? .printed(result.exitStatus) : result
+        return isSilent && isText && result.exitStatus == 0 ? .printed(result.exitStatus) : result
     }
 
     private func commands(_ arguments: ParsedArguments, _ terminal: Terminal) -> OfflineCommands {

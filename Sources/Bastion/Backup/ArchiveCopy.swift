@@ -1,0 +1,65 @@
+import BackupArchive
+import ClusterModel
+
+/// One archive in one location.
+struct ArchiveCopy: Sendable {
+    struct Checked: Sendable {
+        /// Decrypted, if a full verification passed.
+        let file: ArchiveFile
+        var report: ArchiveVerifier.Report
+    }
+
+    /// nil for standard input.
+    let store: (any ArchiveStore)?
+    let name: String
+    /// nil if it was named by its address instead of found in a listing.
+    var entry: BackupRepository.Entry?
+    var newerID: String?
+
+    var address: String { store?.address(of: name) ?? "standard input" }
+
+    func fetch() async throws(BastionError) -> StoredArchive {
+        guard let store else { return StoredArchive(file: try StandardStreams.readArchive(), checksum: nil, summary: nil) }
+        return try await store.fetch(name)
+    }
+
+    func verify(level: ArchiveVerifier.Level, identityFile: String?) async throws(BastionError) -> Checked {
+        try await fetch().verify(level: level, identityFile: identityFile)
+    }
+}
+
+extension StoredArchive {
+    /// Damage is reported, not thrown.
+    ///
+    /// - Throws: `.preconditionFailed` if `level` is `full` and the archive cannot be decrypted.
+    func verify(level: ArchiveVerifier.Level, identityFile: String?) async throws(BastionError) -> ArchiveCopy.Checked {
+        let verifier = ArchiveVerifier(reload: StateReloading.reload)
+        let isEncrypted = try AgeEncryption.isEncrypted(file)
+        var checked = ArchiveCopy.Checked(
+            file: file, report: try verifier.verify(file, sealed: checksum, level: isEncrypted ? .quick : level))
+        do throws(BastionError) {
+            if isEncrypted, level == .full, checked.report.failure == nil {
+                let plain = try await AgeEncryption.decrypt(file, identityFile: identityFile)
+                // The checksum file covers the encrypted bytes, and age authenticates what they decrypt to.
+                let sealed = checksum == nil ? nil : try plain.sha256()
+                checked = ArchiveCopy.Checked(file: plain, report: try verifier.verify(plain, sealed: sealed, level: .full))
+            }
+            if let actual = checked.report.manifest?.id, let listed = summary?.manifest.id, actual != listed {
+                throw BastionError(.integrity, "the archive is \(actual), but its summary file describes \(listed)")
+            }
+        } catch {
+            guard error.code == .integrity else { throw error }
+            (checked.report.outcome, checked.report.failure) = (.failed, error)
+            checked.report.findings = [error.message, error.detail].compactMap { $0 }
+        }
+        return checked
+    }
+
+    /// Not verified. Without an identity, that of an encrypted archive comes from its summary.
+    func manifest(identityFile: String?) async throws(BastionError) -> BackupManifest {
+        guard try AgeEncryption.isEncrypted(file) else { return try ArchiveReader.manifest(file) }
+        if identityFile == nil, let summary { return summary.manifest }
+        let plain = try await AgeEncryption.decrypt(file, identityFile: identityFile)
+        return try ArchiveReader.manifest(plain)
+    }
+}
