@@ -894,6 +894,8 @@ tests:
     input_series:
       - series: 'pgbastion_backup_last_success_timestamp_seconds{cluster="main",series="default",instance="n1"}'
         values: '-93500x3'
+      - series: 'pgbastion_backup_last_success_timestamp_seconds{cluster="main",series="pre-upgrade",instance="n1"}'
+        values: '-9000000x3'
     alert_rule_test:
       - eval_time: 1m
         alertname: PGBastionBackupStale
@@ -996,7 +998,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "A copy of the last backup of cluster main could not be made"
-              description: "`pgbastion doctor backup` names the place."
+              description: "`pgbastion doctor backup` names the node."
 
   - name: "PGBastionBackupCopyFailed 2: quiet"
     interval: 1m
@@ -1030,6 +1032,8 @@ tests:
     input_series:
       - series: 'pgbastion_backup_drill_last_success_timestamp_seconds{cluster="main",series="default",instance="n1"}'
         values: '-8639000x3'
+      - series: 'pgbastion_backup_drill_last_success_timestamp_seconds{cluster="main",series="pre-upgrade",instance="n1"}'
+        values: '-9000000x3'
     alert_rule_test:
       - eval_time: 1m
         alertname: PGBastionBackupDrillOverdue

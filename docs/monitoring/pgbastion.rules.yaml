@@ -280,7 +280,7 @@ groups:
           description: "Finish the upgrade, or go back on the nodes that have it."
 
       - alert: PGBastionBackupStale
-        expr: time() - max by (cluster, series) (pgbastion_backup_last_success_timestamp_seconds) > 93600
+        expr: time() - topk by (cluster) (1, max by (cluster, series) (pgbastion_backup_last_success_timestamp_seconds)) > 93600
         for: 0m
         labels:
           severity: warning
@@ -322,10 +322,10 @@ groups:
           severity: warning
         annotations:
           summary: "A copy of the last backup of cluster {{ $labels.cluster }} could not be made"
-          description: "`pgbastion doctor backup` names the place."
+          description: "`pgbastion doctor backup` names the node."
 
       - alert: PGBastionBackupDrillOverdue
-        expr: time() - max by (cluster, series) (pgbastion_backup_drill_last_success_timestamp_seconds) > 8640000
+        expr: time() - topk by (cluster) (1, max by (cluster, series) (pgbastion_backup_drill_last_success_timestamp_seconds)) > 8640000
         for: 0m
         labels:
           severity: info
