@@ -12,11 +12,12 @@ metadata:
   estimated: 30s
 parameters:
   - { name: backup, type: backup, default: latest, prompt: Archive to restore }
-timeout: 30m
+  - { name: data, type: boolean, default: false, prompt: Also restore the PostgreSQL data and measure RTO and RPO }
+timeout: 13h
 preconditions:
   - { id: verified, check: backup.exists, with: { archive: "${params.backup}" }, hint: "Make one with the runbook backup-now, or choose another: `pgbastion backup list`." }
 steps:
   - { id: verify, run: backup.verify, with: { archive: [ "${params.backup}" ], level: full } }
-  - { id: drill, run: backup.drill, with: { archive: "${params.backup}" }, timeout: 15m }
+  - { id: drill, run: backup.drill, with: { archive: "${params.backup}", data: "${params.data}" }, timeout: 12h }
 postconditions:
   - { id: drilled, that: { path: backup.drill_age_seconds, lt: 60s } }

@@ -6,13 +6,13 @@ metadata:
   guide: [ "#disaster-recovery", "#scenario-lost-quorum-majority-of-nodes-down" ]
   description: >-
     Run it on the survivor with the most advanced state, with the plans of the other survivors. It keeps its state and becomes the
-    only voter; the other nodes are added again. If the majority can come back, wait for it instead - then nothing is needed.
+    only voter. The other nodes join it, then the one with the newest data is promoted. If the majority can come back, wait for it.
   risk: destructive
   scope: offline
   estimated: 30m
 parameters:
   - { name: plans, type: path, prompt: "Plans of the other survivors (`pgbastion raft recover -o json`, saved there)" }
-  - { name: nodes, type: nodes, required: true, prompt: Nodes of the cluster that shall come back }
+  - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
 vars:
   here: "${state.local.node}"
 timeout: 2d
@@ -31,7 +31,7 @@ steps:
   - id: approve
     confirm:
       type: "${vars.here}"
-      message: "${vars.here} becomes the only voter. The nodes that are away now can only come back empty."
+      message: "${vars.here} becomes the only voter. The nodes that are away now must be reset before they rejoin."
   - id: recover
     run: raft.recover
     with: { apply: true, with: "${params.plans}" }
@@ -61,21 +61,8 @@ steps:
       until: { path: raft.leader, equals: "${vars.here}" }
       timeout: 2m
       stable_for: 2s
-  - id: accept
-    title: Its PostgreSQL is the primary from now on, and automatic failover is on again
-    run: resume
-    with: { accept_primary: "${vars.here}" }
-    undo: none
-  - id: serves
-    wait:
-      until:
-        all:
-          - { path: primary.name, equals: "${vars.here}" }
-          - { path: primary.accepting_writes, equals: true }
-      timeout: 10m
-      stable_for: 2s
   - id: others
-    title: The other nodes, one by one
+    title: The other nodes join first, because one of them may have newer data
     for_each:
       in: { nodes: { name: { in: "${params.nodes}" }, raft.suffrage: { not_equals: voter } } }
       as: node
@@ -84,15 +71,37 @@ steps:
       - id: reset
         manual:
           instructions: >-
-            On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. Then acknowledge:
-            `pgbastion runbook resume ${run.id} --ack reset`.
+            On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
+            configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
           simulate: [ { path: "local.members[name=${node.name}].reachable", set: true } ]
           sandbox:
             - { run: sandbox.stop, with: { node: "${node.name}" } }
             - { run: sandbox.wipe, with: { node: "${node.name}" } }
             - { run: sandbox.start, with: { node: "${node.name}" } }
       - id: join
-        call: { runbook: add-node, params: { node: "${node.name}", address: "${node.address}" } }
+        run: node.rejoin
+        with: { name: "${node.name}", address: "${node.address}" }
+        skip_if: { path: "nodes[name=${node.name}].raft.suffrage", equals: voter }
+        timeout: 10m
+        retry: { attempts: 3, delay: 5s, on: [ unreachable, unavailable ] }
+        undo: none
+  - id: accept
+    title: Promote the node with the newest data and enable automatic failover
+    run: resume
+    with: { accept_primary: "${vars.here}", prefer_newest: true }
+    timeout: 5m
+    undo: none
+  - id: serves
+    wait:
+      until: { path: primary.accepting_writes, equals: true }
+      timeout: 12h
+      stable_for: 2s
+  - id: follows
+    wait:
+      until:
+        path: "nodes[*]"
+        none: { name: { in: "${params.nodes}" }, healthy: { equals: false } }
+      timeout: 12h
   - { id: examine, run: doctor, with: { categories: [ cluster, raft, replication ] }, on_failure: continue }
 postconditions:
   - { id: has-leader, that: { path: raft.leader, exists: true } }

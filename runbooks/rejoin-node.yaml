@@ -26,11 +26,17 @@ steps:
     confirm:
       type: "${params.node}"
       message: "The consensus data of ${params.node} is moved aside, and it learns everything from the others."
+  - id: remove
+    title: A node cannot be reset while it is a member
+    run: peer.remove
+    with: { name: "${params.node}" }
+    skip_if: { path: "nodes[*]", none: { name: { equals: "${params.node}" } } }
+    undo: none
   - id: reset
     manual:
       instructions: >-
-        On ${params.node}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. Then acknowledge:
-        `pgbastion runbook resume ${run.id} --ack reset`.
+        On ${params.node}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
+        configure it first (pgbastion config init --join). Then here: `pgbastion runbook resume ${run.id} --ack reset`.
       sandbox:
         - { run: sandbox.stop, with: { node: "${params.node}" } }
         - { run: sandbox.wipe, with: { node: "${params.node}" } }

@@ -5,14 +5,14 @@ metadata:
   title: Rebuild the cluster from a backup when every node has lost its consensus data
   guide: [ "#raft-state-backup-and-restore", "#restore-procedures", "#scenario-2-complete-cluster-loss-restore-from-backup", "#disaster-recovery" ]
   description: >-
-    Run it on the node whose PostgreSQL shall be the primary. The restored cluster promotes nobody and writes nothing until its
-    primary is accepted; then the other nodes are added one by one. PostgreSQL data is not touched.
+    Restores the cluster state on this node, and the PostgreSQL data if the data directory is empty. The other nodes join it, then
+    the one with the newest data is promoted.
   risk: destructive
   scope: offline
   estimated: 30m
 parameters:
   - { name: backup, type: backup, default: latest, prompt: Archive to restore }
-  - { name: nodes, type: nodes, required: true, prompt: Nodes of the cluster that shall come back }
+  - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
 vars:
   here: "${state.local.node}"
 timeout: 2d
@@ -28,8 +28,10 @@ preconditions:
     recheck: false
     hint: "Choose another archive: `pgbastion backup list`."
   - id: same-database
-    check: system_id.matches
-    with: { archive: "${params.backup}" }
+    that:
+      any:
+        - { path: local.postgres, exists: false }
+        - { check: system_id.matches, with: { archive: "${params.backup}" } }
     recheck: false
     hint: "This PostgreSQL belongs to another cluster: restore on the right machine, or take the right archive."
 steps:
@@ -40,11 +42,12 @@ steps:
       message: "A new cluster of one voter, ${vars.here}, is made from ${params.backup}. What happened after that archive is forgotten."
   - id: restore
     run: restore.bootstrap
-    with: { archive: "${params.backup}" }
+    with: { archive: "${params.backup}", node: "${vars.here}" }
+    timeout: 12h
     on_failure: rollback
   - id: start
     manual:
-      instructions: "On ${vars.here}: `systemctl start pgbastion`."
+      instructions: "On ${vars.here}: `systemctl enable --now pgbastion`."
       done_when: { path: raft.leader, equals: "${vars.here}" }
       timeout: 30m
       simulate:
@@ -67,21 +70,8 @@ steps:
       until: { path: raft.leader, equals: "${vars.here}" }
       timeout: 2m
       stable_for: 2s
-  - id: accept
-    title: Its PostgreSQL is the primary from now on, and automatic failover is on again
-    run: resume
-    with: { accept_primary: "${vars.here}" }
-    undo: none
-  - id: serves
-    wait:
-      until:
-        all:
-          - { path: primary.name, equals: "${vars.here}" }
-          - { path: primary.accepting_writes, equals: true }
-      timeout: 10m
-      stable_for: 2s
   - id: others
-    title: The other nodes, one by one
+    title: The other nodes join first, because one of them may have newer data
     for_each:
       in: { nodes: { name: { in: "${params.nodes}" }, raft.suffrage: { not_equals: voter } } }
       as: node
@@ -90,15 +80,37 @@ steps:
       - id: reset
         manual:
           instructions: >-
-            On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. Then acknowledge:
-            `pgbastion runbook resume ${run.id} --ack reset`.
+            On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
+            configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
           simulate: [ { path: "local.members[name=${node.name}].reachable", set: true } ]
           sandbox:
             - { run: sandbox.stop, with: { node: "${node.name}" } }
             - { run: sandbox.wipe, with: { node: "${node.name}" } }
             - { run: sandbox.start, with: { node: "${node.name}" } }
       - id: join
-        call: { runbook: add-node, params: { node: "${node.name}", address: "${node.address}" } }
+        run: node.rejoin
+        with: { name: "${node.name}", address: "${node.address}" }
+        skip_if: { path: "nodes[name=${node.name}].raft.suffrage", equals: voter }
+        timeout: 10m
+        retry: { attempts: 3, delay: 5s, on: [ unreachable, unavailable ] }
+        undo: none
+  - id: accept
+    title: Promote the node with the newest data and enable automatic failover
+    run: resume
+    with: { accept_primary: "${vars.here}", prefer_newest: true }
+    timeout: 5m
+    undo: none
+  - id: serves
+    wait:
+      until: { path: primary.accepting_writes, equals: true }
+      timeout: 12h
+      stable_for: 2s
+  - id: follows
+    wait:
+      until:
+        path: "nodes[*]"
+        none: { name: { in: "${params.nodes}" }, healthy: { equals: false } }
+      timeout: 12h
   - { id: examine, run: doctor, with: { categories: [ cluster, raft, replication ] }, on_failure: continue }
 postconditions:
   - { id: has-leader, that: { path: raft.leader, exists: true } }

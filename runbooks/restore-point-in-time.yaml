@@ -2,17 +2,17 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: restore-point-in-time
-  title: Take the cluster's state back to an earlier backup
+  title: Restore older cluster metadata (not PITR of the data)
   guide: "#scenario-3-point-in-time-recovery"
   description: >-
-    For a state that was damaged by a mistake. Stop pgbastion on every node first and run it on the node whose PostgreSQL shall be
-    the primary. Only the cluster's state goes back; PostgreSQL data is not touched. What is there now is archived before.
+    For a state that was damaged by a mistake. Stop pgbastion on every node first, and run it on the
+    primary. Only the cluster's state goes back; PostgreSQL data is not touched. What is there now is archived before.
   risk: destructive
   scope: offline
   estimated: 30m
 parameters:
   - { name: at, type: time, required: true, prompt: "Take the newest archive not after (2026-02-15T02:00:00Z)" }
-  - { name: nodes, type: nodes, required: true, prompt: Nodes of the cluster that shall come back }
+  - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
 timeout: 2d
 preconditions:
   - { id: stopped, check: service.stopped, recheck: false, hint: "Stop it first: `systemctl stop pgbastion`." }

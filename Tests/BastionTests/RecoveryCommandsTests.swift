@@ -35,7 +35,9 @@ import Testing
     ) async throws -> RestoreBootstrap.Plan {
         var options = RestoreInput(archive: archive)
         edit(&options)
-        return try await RestoreBootstrap(site: try site, wallClock: { now }).plan(options)
+        var bootstrap = try await RestoreBootstrap(configurationPath: folder.path("pgbastion.yaml"), input: options)
+        bootstrap.wallClock = { now }
+        return try await bootstrap.plan()
     }
 
     private func restore() async throws -> OperationResult { try await entry.restore(RestoreInput(archive: "latest")) }
@@ -63,9 +65,9 @@ import Testing
         let second = folder.files()
         _ = try await restore()
         #expect(folder.files() != second && second != first)
-        _ = try entry.undo()
+        _ = try await entry.undo()
         #expect(folder.files() == second)
-        _ = try entry.undo()
+        _ = try await entry.undo()
         #expect(folder.files() == first)
         await expect("not_found", 10) { try entry.planUndo() }
         #expect(TextFiles.entries(folder.directory).filter { $0.hasPrefix("raft.undone-") }.count == 2)
@@ -77,7 +79,9 @@ import Testing
         try await store([("dir", .string(elsewhere))])
         await expect("not_found", 10) { try await plan() }
         #expect(try await plan { $0.dir = elsewhere }.source.manifest.raft.index == 3)
-        let unpacked = try entry.unpack("latest", in: elsewhere, to: folder.path("look"))
+        var options = RestoreInput(archive: "latest")
+        options.dir = elsewhere
+        let unpacked = try await entry.unpack(options, to: folder.path("look"))
         #expect(unpacked.text.contains("every checksum verified") && TextFiles.entries(folder.path("look")).contains("manifest.json"))
     }
 
@@ -189,7 +193,7 @@ import Testing
             $0.dir = elsewhere
             $0.assumeDead = true
         }
-        #expect(all.others(than: try site.node).map(\.name.rawValue) == ["node2"])
+        #expect(all.next.filter { $0.contains("peer add") } == ["pgbastion peer add node2 127.0.0.2"])
         let voters = ("voters", JSONValue.array([.string("node1")]))
         let made = try await step("restore.bootstrap", [dir, ("node", .string("node1")), voters, ("force", .bool(true))])
         #expect(made["next"]?.elements?.contains { $0.string?.contains("peer add") == true } == false, "\(made)")

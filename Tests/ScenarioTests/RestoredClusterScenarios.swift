@@ -14,7 +14,7 @@ extension ScenarioTests.RestoreScenarios {
             _ = try await moveToFirst(sandbox)
             let site = try RestoreSite(sandbox)
             guard let name1 = NodeName("node1"), let name2 = NodeName("node2") else { throw ScenarioFailure("no names") }
-            let archive = try AlteredState.archive(
+            let archive = try await AlteredState.archive(
                 from: site.archive, to: site.folder + "/backups", configuration: site.config,
                 adding: [("b7-promote", .promote, name2), ("b7-fence", .fence, name1)])
             let before = try ClientProgram.json("backup show '\(archive)'", on: first, of: sandbox)

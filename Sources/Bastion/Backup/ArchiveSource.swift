@@ -107,6 +107,7 @@ struct ArchiveSource {
         @Nullable var primary: String?
         @Nullable var timeline: Int64?
         var nodes: [Row]
+        var pgbackrest_files: [String: String]?
     }
 
     private func facts() throws(BastionError) -> [UInt8] {
@@ -121,7 +122,8 @@ struct ArchiveSource {
         return try CanonicalJSON.encode(
             FactsFile(
                 system_identifier: state.systemIdentifier.map { "\($0)" }, primary: state.primary?.node.rawValue,
-                timeline: state.primary.map { Int64($0.timeline.rawValue) }, nodes: rows))
+                timeline: state.primary.map { Int64($0.timeline.rawValue) }, nodes: rows,
+                pgbackrest_files: request.includesConfiguration ? PgBackRestFiles().archived() : nil))
     }
 
     /// Members 4 and 5. Secrets leave the text in the process that reads the file.

@@ -13,13 +13,16 @@ extension OfflineCommands {
     ///   - input: Checked against the definition.
     ///   - dryRun: Check, and say what would be done.
     package func run(_ operation: String, input: JSONValue, dryRun: Bool = false) async throws(BastionError) -> OperationResult {
+        if operation == BackupOperations.drill.name {
+            let drill = BackupDrill(input: try JSONText.decode(BackupDrillInput.self, from: input), commands: self)
+            return try OperationResult(try await drill.run())
+        }
         let input = try JSONText.decode(BackupInput.self, from: input)
         switch operation {
         case BackupOperations.create.name: return try await create(input, dryRun: dryRun)
         case BackupOperations.list.name: return try OperationResult(await addingNewestElsewhere(to: try await list(input), input))
         case BackupOperations.show.name: return try await show(input)
         case BackupOperations.verify.name: return try OperationResult(try await verify(input))
-        case BackupOperations.drill.name: return try OperationResult(try await drill(input))
         case BackupOperations.prune.name: return try OperationResult(try await prune(input, dryRun: dryRun))
         case BackupOperations.keep.name: return try OperationResult(try await pin(input, true, dryRun: dryRun))
         case BackupOperations.unkeep.name: return try OperationResult(try await pin(input, false, dryRun: dryRun))

@@ -1,11 +1,8 @@
-import CLinux
 import ClusterModel
 import ConfigFiles
-import Digests
 import Glibc
 import HTTPAPI
 import Operations
-import Secrecy
 
 /// Writes the configuration file of a new node, and its token.
 package struct ConfigurationInit: Sendable {
@@ -34,13 +31,13 @@ package struct ConfigurationInit: Sendable {
                 hint: "look at it with `pgbastion config show`, or replace it with --force")
         }
         let found = DebianLayout.newest()
-        var values = try machineValues(found)
-        try apply(input.set ?? [], to: &values)
+        let site = try await archivedSite()
+        var values = try machineValues(found, site: site)
+        try values.apply(input.set ?? [])
         tell(found, values)
         if let join = input.join { try await adopt(join, given, &values) }
-        try apply(input.set ?? [], to: &values)
-        let text = ConfigurationText(values).text
-        let configuration = try check(text)
+        try values.apply(input.set ?? [])
+        let configuration = try values.parsed(as: file)
         if exists { try tellDifference(from: old, to: configuration) }
         let token = configuration.api.authTokenFile
         let isNew = token.map { access($0, F_OK) != 0 } ?? false
@@ -49,10 +46,14 @@ package struct ConfigurationInit: Sendable {
                 .preconditionFailed, "the file \"\(token)\" exists and has another token", detail: "Nothing was written.",
                 hint: "replace it with --force")
         }
-        try write(text, configuration, given, keepingOld: exists ? old : nil)
+        let archived = site.map { $0.runbooks(besideConfiguration: file) + $0.pgBackRestFiles } ?? []
+        let files = [values.file(at: file)] + archived.filter { !$0.exists }
+        try write(files, configuration, given, keepingOld: exists ? old : nil)
         if bootstraps, input.out == nil { try MembershipFiles(configuration: configuration).allowFirstBootstrap(configurationPath: file) }
         let next = (isNew && given == nil ? copying(token) : []) + next(configuration, token)
-        let lines = ["wrote \(file)"] + (token.map { ["the token is in \($0)"] } ?? []) + next.map { "next: \($0)" }
+        var lines = files.map { "wrote \($0.path)" } + (token.map { ["the token is in \($0)"] } ?? [])
+        if site != nil { lines += files.flatMap(\.missingSecrets).map { "secret to supply again: \($0)" } }
+        lines += next.map { "next: \($0)" }
         return OperationResult(
             text: lines.joined(separator: "\n"),
             data: .record([("next", .array(next.map { .string($0) })), ("path", .string(file)), ("token_file", .optional(token))]),
@@ -71,16 +72,18 @@ package struct ConfigurationInit: Sendable {
     // MARK: Values
 
     /// What this node is, and what is on this machine.
-    private func machineValues(_ found: DebianLayout?) throws(BastionError) -> [String: String] {
+    private func machineValues(_ found: DebianLayout?, site: ArchivedSite?) throws(BastionError) -> ConfigurationText {
         let name = if let node = input.node { node } else { try OwnPlace.name() }
         let member = input.join.map { ConfigurationInit.host(of: $0) }
         let address = if let address = input.address { address } else { try OwnPlace.address(towards: member) }
         if input.node == nil || input.address == nil { log("this node: \(name) at \(address)") }
-        var values = [
-            "version": "1", "cluster.name": "main", "node.name": name, "node.address": address, "raft.bootstrap": "\(bootstraps)",
-            "api.auth_token_file": folder + "/api-token",
-        ]
-        if let found {
+        var values =
+            site?.configuration(node: name, address: address, path: file)
+            ?? ConfigurationText([
+                "version": "1", "cluster.name": "main", "node.name": name, "node.address": address, "raft.bootstrap": "\(bootstraps)",
+                "api.auth_token_file": TypedPath.parent(of: file) + "/api-token",
+            ])
+        if let found, values["postgresql.data_dir"] == nil {
             values["postgresql.bin_dir"] = found.binDirectory
             values["postgresql.data_dir"] = found.dataDirectory
         }
@@ -88,7 +91,7 @@ package struct ConfigurationInit: Sendable {
     }
 
     /// Which PostgreSQL the file names, by what was found and by --set.
-    private func tell(_ found: DebianLayout?, _ values: [String: String]) {
+    private func tell(_ found: DebianLayout?, _ values: ConfigurationText) {
         guard let programs = values["postgresql.bin_dir"], let data = values["postgresql.data_dir"] else {
             return log(
                 "no PostgreSQL was found below \(DebianLayout.programs): this node becomes a witness unless you give it one with --set")
@@ -98,20 +101,21 @@ package struct ConfigurationInit: Sendable {
         log("PostgreSQL\(version): programs in \(programs), data in \(data)\(rest)")
     }
 
-    private func apply(_ settings: [String], to values: inout [String: String]) throws(BastionError) {
-        let known = Set(ConfigurationKey.all.map(\.name))
-        for setting in settings {
-            let parts = setting.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            guard parts.count == 2, known.contains(parts[0]) else {
-                throw BastionError(.usage, "--set \(setting): it must be KEY=VALUE with a key of the configuration file")
-            }
-            values[parts[0]] = parts[1].isEmpty ? nil : parts[1]
+    /// The files of `--from-backup`.
+    private func archivedSite() async throws(BastionError) -> ArchivedSite? {
+        guard input.fromBackup != nil || input.dir != nil || input.identity != nil else { return nil }
+        guard let archive = input.fromBackup, input.join != nil else {
+            throw BastionError(
+                .usage, "--dir and --identity need --from-backup, which needs --join",
+                hint: "the first node is rebuilt by `pgbastion restore ARCHIVE --bootstrap`")
         }
+        let lookup = try ArchiveLookup(location: input.dir, identity: input.identity, configuration: nil)
+        return try RestoreSource(try await lookup.open(archive)).files
     }
 
     /// What concerns the whole cluster, from a member; values that are defaults are not written.
-    private func adopt(_ member: String, _ token: Secret?, _ values: inout [String: String]) async throws(BastionError) {
-        var own = try check(ConfigurationText(values).text)
+    private func adopt(_ member: String, _ token: Secret?, _ values: inout ConfigurationText) async throws(BastionError) {
+        var own = try values.parsed(as: file)
         own.api.authToken = token ?? own.api.authToken
         if let path = own.raft.secretFile, access(path, F_OK) == 0 { own.raft.secret = try ConfigurationInit.token(in: path) }
         let shared = try await SharedConfiguration.fetch(from: member, own: own)
@@ -119,25 +123,19 @@ package struct ConfigurationInit: Sendable {
         // What only makes sense together with a key of the node's own: certificates, the interface of the virtual address.
         let needMore = shared.values.filter {
             $0.key.hasPrefix("vip.") || ($0.key == "raft.tls_enabled" && $0.value == "true")
-                || $0.value.contains(ConfigurationRedaction.mark)
+                || $0.value.contains(Redactor.mark)
         }
         for value in shared.values where !needMore.contains(value) && defaults[value.key] != value.value {
             if value.key.hasPrefix("postgresql."), values["postgresql.bin_dir"] == nil { continue }
             values[value.key] = value.value
             log("\(value.key): \(value.value), as the cluster has it")
         }
-        for value in needMore { log("the cluster has \(value.key): \(value.value); add it with what it needs on this node") }
+        for value in needMore where defaults[value.key] != value.value {
+            log("the cluster has \(value.key): \(value.value); add it with what it needs on this node")
+        }
         guard !member.contains("://") else { return }
         values["cluster.peers"] = "[\(member)]"
         values["raft.join"] = "true"
-    }
-
-    private func check(_ text: String) throws(BastionError) -> NodeConfiguration {
-        do throws(ConfigurationErrors) {
-            return try ConfigurationFile.parse(text: text, file: file, tokenFiles: .skip).configuration
-        } catch {
-            throw error.bastionError
-        }
     }
 
     // MARK: Files
@@ -156,26 +154,14 @@ package struct ConfigurationInit: Sendable {
     }
 
     private func write(
-        _ text: String, _ configuration: NodeConfiguration, _ given: Secret?, keepingOld old: String?
+        _ files: [SiteFile], _ configuration: NodeConfiguration, _ given: Secret?, keepingOld old: String?
     ) throws(BastionError) {
-        try makeDirectories(folder)
-        let owner = owner(configuration)
+        let account = ServiceAccount(configuration)
         if let old { try TextFiles.write(old, to: file + ".old", mode: 0o640) }
-        try TextFiles.write(text, to: file, mode: 0o640)
-        chmod(file, 0o640)
-        if let owner { chown(file, 0, owner.pw_gid) }
+        for file in files { try file.write(for: account) }
+        if TypedPath.absolute(file) == NodeConfiguration.defaultPath { account.createBackupDirectory(configuration.backup).forEach(log) }
         guard let token = configuration.api.authTokenFile, given != nil || access(token, F_OK) != 0 else { return }
-        try TextFiles.write((given?.revealed ?? Hexadecimal.text(SecretBytes.random(count: 32))) + "\n", to: token, mode: 0o600)
-        chmod(token, 0o600)
-        if let owner { chown(token, owner.pw_uid, owner.pw_gid) }
-    }
-
-    /// Root writes for the service user: the owner of the data, else `postgres`.
-    private func owner(_ configuration: NodeConfiguration) -> passwd? {
-        guard geteuid() == 0 else { return nil }
-        let status = configuration.postgresql?.dataDirectory.flatMap { MachineInspection.status($0) }
-        if let status, status.st_uid != 0 { return getpwuid(status.st_uid)?.pointee }
-        return getpwnam("postgres")?.pointee
+        try SiteFile.secret(given, at: token).write(for: account)
     }
 
     /// The token of a member cannot be asked for; with one of its own, this node alone would accept it.
@@ -208,9 +194,6 @@ package struct ConfigurationInit: Sendable {
         if configuration.raft.join { return start + ["pgbastion wait healthy,node=\(configuration.node.name)\(option)"] }
         return start + ["on any member: pgbastion peer add \(configuration.node.name) \(address)\(port)"]
     }
-
-    /// The directory of the file.
-    private var folder: String { "/" + TypedPath.absolute(file).split(separator: "/").dropLast().joined(separator: "/") }
 }
 
 /// PostgreSQL where Debian's packages put it.
@@ -237,37 +220,5 @@ struct DebianLayout {
                 version: version, binDirectory: "\(programs)/\(version)/bin", dataDirectory: data, hasData: isThere && !isEmpty)
         }
         return found.first { $0.hasData } ?? found.first
-    }
-}
-
-/// A configuration file from `section.key` and value.
-struct ConfigurationText {
-    let values: [String: String]
-
-    init(_ values: [String: String]) { self.values = values }
-
-    var text: String {
-        let lines = ConfigurationReference.lines { key, name in
-            values[key.name].map { ["\(name): \(ConfigurationText.scalar($0))"] } ?? []
-        }
-        return "# Written by `pgbastion config init`; every other key has its default: `pgbastion config show --effective`.\n"
-            + lines.joined(separator: "\n") + "\n"
-    }
-
-    /// Plain where YAML allows it; a list `[a, b]` keeps its brackets, and a method of `postgresql.clone` is YAML already.
-    static func scalar(_ value: String) -> String {
-        if value.contains("{name: ") { return value }
-        if value.hasPrefix("["), value.hasSuffix("]") {
-            let parts = value.dropFirst().dropLast().split(separator: ",").map { $0.drop { $0 == " " } }
-            return "[" + parts.map { scalar(String($0)) }.joined(separator: ", ") + "]"
-        }
-        let isPlain =
-            value.utf8.allSatisfy {
-                (48...57).contains($0) || (65...90).contains($0) || (97...122).contains($0)
-                    || [UInt8(ascii: "."), 0x2F, 0x5F, 0x2D].contains($0)
-            } && !value.hasPrefix("-")
-        // A plain colon is fine inside a word: addresses and durations stay readable; everything else is quoted.
-        if isPlain { return value }
-        return "\"" + value.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : String($0) }.joined() + "\""
     }
 }

@@ -78,12 +78,15 @@ package struct OfflineCommands: Sendable {
     private var undo: Work {
         let recovery = recovery
         return Work(
-            rehearse: { () throws(BastionError) in try recovery.planUndo() }, run: { () throws(BastionError) in try recovery.undo() })
+            rehearse: { () throws(BastionError) in try recovery.planUndo() }, run: { () throws(BastionError) in try await recovery.undo() })
     }
 
     private func restore(_ input: RestoreInput) throws(BastionError) -> Work {
         guard [input.bootstrap == true, input.to != nil, input.section != nil, input.undo == true].count(where: { $0 }) == 1 else {
             throw BastionError(.usage, "restore needs exactly one of --bootstrap, --to DIR, --section NAME and --undo")
+        }
+        guard input.bootstrap == true || !(input.selectsData || input.set != nil || input.address != nil) else {
+            throw BastionError(.usage, "--method, --data-backup, --target, --address and --set need --bootstrap")
         }
         if input.undo == true {
             guard input.archive == nil else { throw BastionError(.usage, "restore --undo takes no archive") }
@@ -96,21 +99,21 @@ package struct OfflineCommands: Sendable {
             return Work { () throws(BastionError) in
                 OperationRehearsal(plan, name: directory, subject: "directory")
             } run: { () throws(BastionError) in
-                try recovery.unpack(archive, in: input.dir, to: directory)
+                try await recovery.unpack(input, to: directory)
             }
         }
         guard input.section == nil else {
             let section = RestoreSection(configurationPath: configurationPath, connect: connect)
             return Work { () throws(BastionError) in
-                try await section.rehearse(archive, input)
+                try await section.rehearse(input)
             } run: { () throws(BastionError) in
-                try await section.run(archive, input)
+                try await section.run(input)
             }
         }
         return Work { () throws(BastionError) in
             try await recovery.planRestore(input)
         } run: { () throws(BastionError) in
-            try await recovery.restore(input)
+            try await recovery.restore(input, note: note)
         }
     }
 

@@ -4,16 +4,31 @@ import Glibc
 
 /// What a new node is called and where the others find it, where nobody said so.
 enum OwnPlace {
-    /// The first part of the machine's name.
-    static func name() throws(BastionError) -> String {
+    static var shortHostName: String {
         var buffer = [CChar](repeating: 0, count: 256)
         gethostname(&buffer, buffer.count - 1)
-        let machine = text(buffer)
-        let name = machine.prefix { $0 != "." }.lowercased()
+        return text(buffer).prefix { $0 != "." }.lowercased()
+    }
+
+    /// The first part of the machine's name.
+    static func name() throws(BastionError) -> String {
+        let name = shortHostName
         guard NodeName(name) != nil, name != "localhost" else {
-            throw BastionError(.usage, "this machine is called \"\(machine)\": name the node with --node")
+            throw BastionError(.usage, "this machine is called \"\(name)\": name the node with --node")
         }
         return name
+    }
+
+    /// Whether an address or host name refers to this machine.
+    static func isLocal(_ host: String) -> Bool {
+        var found: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(host, nil, nil, &found) == 0, let found else { return false }
+        defer { freeaddrinfo(found) }
+        return sequence(first: found.pointee) { $0.ai_next?.pointee }.contains { entry in
+            var buffer = [CChar](repeating: 0, count: 128)
+            return getnameinfo(entry.ai_addr, entry.ai_addrlen, &buffer, socklen_t(buffer.count), nil, 0, NI_NUMERICHOST) == 0
+                && (ListenHosts.isLoopback(text(buffer)) || own().contains(text(buffer)))
+        }
     }
 
     /// The address from which `member` is reached; without one the only address there is.
@@ -30,7 +45,7 @@ enum OwnPlace {
         return try only(of: own())
     }
 
-    private static func own() -> [String] {
+    static func own() -> [String] {
         // Limit: some 90 addresses.
         var buffer = [CChar](repeating: 0, count: 4096)
         guard pgb_own_addresses(&buffer, buffer.count) == 0 else { return [] }

@@ -10,4 +10,7 @@ package enum TypedPath {
         let whole = path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
         return "/" + whole.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
     }
+
+    /// The absolute path of the directory that contains `path`.
+    static func parent(of path: String) -> String { "/" + absolute(path).split(separator: "/").dropLast().joined(separator: "/") }
 }

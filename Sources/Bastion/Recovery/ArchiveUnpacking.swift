@@ -8,7 +8,7 @@ struct ArchiveUnpacking {
     let directory: String
 
     /// - Returns: The paths below the directory.
-    func unpack(_ source: RestoreSource) throws(BastionError) -> [String] {
+    func unpack(_ source: VerifiedArchive) throws(BastionError) -> [String] {
         let root = try openEmpty()
         defer { close(root) }
         let writer = Writer(root: root, directory: directory)

@@ -19,44 +19,36 @@ package struct RecoveryEntry: Sendable {
     // MARK: restore --bootstrap
 
     package func planRestore(_ options: RestoreInput) async throws(BastionError) -> OperationRehearsal {
-        let site = try site()
-        let plan = try await RestoreBootstrap(site: site).plan(options)
+        let bootstrap = try await RestoreBootstrap(configurationPath: configurationPath, input: options)
+        let (site, plan) = (bootstrap.site, try await bootstrap.plan())
         // The warnings are lines of the text.
         let result = OperationResult(
             text: RestoreText.plan(plan, site), data: RestoreText.data(plan, site), exitStatus: plan.warnings.isEmpty ? 0 : 2)
         return OperationRehearsal(result, name: site.clusterName)
     }
 
-    package func restore(_ options: RestoreInput) async throws(BastionError) -> OperationResult {
-        let site = try site()
-        let bootstrap = RestoreBootstrap(site: site)
-        let plan = try await bootstrap.plan(options)
-        let outcome = try await bootstrap.carryOut(plan)
+    package func restore(
+        _ options: RestoreInput, note: @escaping @Sendable (String) -> Void = { _ in }
+    ) async throws(BastionError) -> OperationResult {
+        let bootstrap = try await RestoreBootstrap(configurationPath: configurationPath, input: options)
+        let (site, plan) = (bootstrap.site, try await bootstrap.plan())
+        let outcome = try await bootstrap.carryOut(plan, note: note)
         return OperationResult(
-            text: RestoreText.outcome(outcome, "restored from \(plan.source.manifest.id)", site, plan.configurationNotes),
+            text: RestoreText.outcome(outcome, "restored from \(plan.source.manifest.id)", site, RestoreText.notes(plan, outcome, site)),
             data: RestoreText.data(outcome, site, plan: RestoreText.data(plan, site)), warnings: outcome.warnings)
     }
 
-    /// `restore ARCHIVE --to DIR`: verified in full, then unpacked by our own code.
-    ///
-    /// - Parameter backups: Where archives are looked for instead of `backup.dir`.
-    package func unpack(_ word: String, in backups: String?, to directory: String) throws(BastionError) -> OperationResult {
-        let configuration = try configurationIfAny()
-        let folder = BackupFolder(
-            directory: backups ?? configuration?.backup.directory ?? "/backup/pgbastion", clusterName: configuration?.cluster.name ?? "main"
-        )
-        let source = try RestoreSource.open(word, folder, mayBeUnsealed: true)
-        let files = try ArchiveUnpacking(directory: directory).unpack(source)
-        let note = source.isSealed ? [] : ["the archive has no sidecar: nothing says that it is as it was written"]
+    /// `restore ARCHIVE --to DIR`: verified in full, then unpacked by our own code. Needs no configuration.
+    package func unpack(_ options: RestoreInput, to directory: String) async throws(BastionError) -> OperationResult {
+        var options = options
+        options.override = ["unsealed"]
+        let archive = try await RestoreSource.open(options, configuration: try RecoverySite.configurationIfPresent(at: configurationPath))
+            .archive
+        let files = try ArchiveUnpacking(directory: directory).unpack(archive)
+        let note = archive.isSealed ? [] : ["the archive has no sidecar: nothing says that it is as it was written"]
         return OperationResult(
-            text: "\(source.manifest.id) is unpacked into \(directory): \(files.count) files, every checksum verified",
-            data: .record([("files", .array(files.map { .string($0) }))]), warnings: note)
-    }
-
-    /// An archive can be looked at on a machine without configuration.
-    private func configurationIfAny() throws(BastionError) -> NodeConfiguration? {
-        guard TextFiles.read(configurationPath) != nil else { return nil }
-        return try site(tokenFiles: .skip).configuration
+            text: "\(archive.manifest.id) is unpacked into \(directory): \(files.count) files, every checksum verified",
+            data: .record([("files", .array(files.map { .string($0) }))]), warnings: archive.warnings + note)
     }
 
     // MARK: undo
@@ -66,12 +58,11 @@ package struct RecoveryEntry: Sendable {
         return OperationRehearsal(RestoreText.undo(try RestoreUndo(site: site).plan(), site, isDone: false), name: site.clusterName)
     }
 
-    package func undo() throws(BastionError) -> OperationResult {
+    package func undo() async throws(BastionError) -> OperationResult {
         let site = try site(tokenFiles: .skip)
         let undo = RestoreUndo(site: site)
         let plan = try undo.plan()
-        try undo.carryOut(plan)
-        return RestoreText.undo(plan, site, isDone: true)
+        return RestoreText.undo(plan, site, isDone: true, quarantine: try await undo.carryOut(plan))
     }
 
     // MARK: raft recover

@@ -45,10 +45,17 @@ package struct RecoverySite: Sendable {
         by = RecoverySite.caller()
     }
 
+    /// Without its secrets; nil on a machine that has no configuration file.
+    static func configurationIfPresent(at path: String) throws(BastionError) -> NodeConfiguration? {
+        guard SiteFile(path: path, text: "").exists else { return nil }
+        return try RecoverySite(configurationPath: path, tokenFiles: .skip).configuration
+    }
+
     /// Now, or the next second in which nothing was kept yet.
     func stamp() throws(BastionError) -> ArchiveTime {
         var time = ArchiveTime(seconds: wallClockMilliseconds() / 1000)
         var taken: [String] = []
+        guard access(TypedPath.parent(of: directory), F_OK) == 0 else { return time }
         for kind in ["restore", "pre-restore", "pre-recover", "undone", "reset", "old-copy"] { taken += try swap.siblings(kind) }
         while taken.contains(where: { $0.hasSuffix("-\(time.compact)") }) { time.seconds += 1 }
         return time
@@ -96,7 +103,8 @@ package struct RecoverySite: Sendable {
 
     /// Room for the new directory where it is written.
     func requireRoom(for bytes: Int) throws(BastionError) {
-        let folder = swap.isMountPoint ? directory : String(directory.prefix(upTo: directory.lastIndex(of: "/") ?? directory.startIndex))
+        var folder = swap.isMountPoint ? directory : TypedPath.parent(of: directory)
+        while access(folder, F_OK) != 0, errno == ENOENT { folder = TypedPath.parent(of: folder) }
         guard access(folder, W_OK) == 0 else {
             throw refusal(.io, "io", "the directory \"\(folder)\" cannot be written", detail: String(cString: strerror(errno)))
         }

@@ -2,7 +2,6 @@ import BackupArchive
 import ClusterModel
 import ConfigFiles
 import FailoverCore
-import FoundationEssentials
 import NodeCore
 import Operations
 import PostgresControl
@@ -14,54 +13,84 @@ package struct RestoreBootstrap: Sendable {
     /// Everything that is known before something is changed.
     package struct Plan: Sendable {
         package var source: RestoreSource
-        package var answers: [MemberProbe.Answer]
         package var movesTo: String?
         package var time: ArchiveTime
         package var warnings: [String]
         package var configurationNotes: [String]
-        package var input: RestoreInput
+        /// nil: the data directory is left as it is.
+        var data: DataRecovery?
+        /// Missing files that the data restore needs.
+        var toolFiles: [SiteFile]
+        /// Missing files that are written once the data is there.
+        var siteFiles: [SiteFile]
+        var next: [String]
 
-        /// Who is added again after the start.
-        func others(than node: NodeName) -> [NodeRecord] {
-            source.state.memberNodes.filter { record in record.name != node && input.voters?.contains(record.name.rawValue) ?? true }
+        var createdFiles: [String] { (toolFiles + siteFiles).map(\.path) }
+
+        /// What no backup contains, and where it belongs.
+        var missingSecrets: [String] {
+            (toolFiles + siteFiles).flatMap(\.missingSecrets)
+                + source.manifest.secrets.settings.sorted { $0.key < $1.key }.map {
+                    "the setting \($0.key), with `pgbastion pgconfig set`; it was: \($0.value)"
+                }
         }
     }
 
     /// Raft's index jumps by this much: no entry of the old cluster can be taken for one of the new.
     package static let indexGap: UInt64 = 1_000_000
 
-    let site: RecoverySite
-    private let wallClock: @Sendable () -> Int64
+    let node: RestoredNode
+    let source: RestoreSource
+    let input: RestoreInput
+    var wallClock: @Sendable () -> Int64 = wallClockMilliseconds
 
-    package init(site: RecoverySite, wallClock: @escaping @Sendable () -> Int64 = wallClockMilliseconds) {
-        self.site = site
-        self.wallClock = wallClock
+    /// Fetches and verifies the archive. Changes nothing.
+    init(configurationPath path: String, input: RestoreInput) async throws(BastionError) {
+        guard input.tokenFile != "-" else { throw BastionError(.usage, "--token-file of restore must name a file") }
+        let token = try input.tokenFile.map { path throws(BastionError) in try ConfigurationInit.token(in: path) }
+        let existing = try RecoverySite.configurationIfPresent(at: path)
+        if let existing { try DirectoryHold.requireFree(existing.raft.dataDirectory) }
+        self.input = input
+        source = try await RestoreSource.open(input, configuration: existing)
+        node = try RestoredNode(configurationPath: path, source: source, input: input, token: token)
     }
 
+    var site: RecoverySite { node.site }
     private var configuration: NodeConfiguration { site.configuration }
+    private var members: FormerMembers { FormerMembers(site: site, source: source) }
 
     // MARK: Checks
 
     /// Changes nothing on disk, whatever it finds.
-    package func plan(_ input: RestoreInput) async throws(BastionError) -> Plan {
+    package func plan() async throws(BastionError) -> Plan {
         try site.requireStopped()
         try DirectorySwap.refuseUnfinished(site.directory)
-        let folder = BackupFolder(input.dir, of: site)
-        let source = try RestoreSource.open(input.archive ?? "latest", folder, mayBeUnsealed: input.passesOver("unsealed"))
-        try checkNames(source, input)
-        let answers = await MemberProbe(configuration: configuration).ask(site.otherMembers(in: source.state))
-        if !input.ignoresMembers { try checkAnswers(answers, source) }
-        try checkPostgres(source)
+        try checkNames()
+        let data = try DataRecovery.planned(for: node, state: source.state, input: input)
+        // The full probe waits for machines that are off, so it runs while the data is restored.
+        let answers = data == nil ? await members.probe() : await members.probeBriefly()
+        if !input.ignoresMembers { try members.requireStopped(answers) }
+        try checkPostgres()
         try site.requireRoom(for: Int(source.manifest.files.first?.size ?? 0) * 2 + (32 << 20))
         let time = try site.stamp()
+        let isRebuilt = node.isBare || data != nil
+        let runbooks = isRebuilt ? source.files.runbooks(besideConfiguration: site.configurationPath) : []
+        let kept = runbooks.filter { $0.exists && TextFiles.read($0.path) != $0.text }
+        let others = source.state.memberNodes.filter { $0.name != site.node && input.voters?.contains($0.name.rawValue) ?? true }
         return Plan(
-            source: source, answers: answers,
-            movesTo: site.swap.exists ? site.swap.sibling("pre-restore", time.compact) : nil, time: time,
-            warnings: warnings(source, answers, input), configurationNotes: try configurationNotes(source), input: input)
+            source: source, movesTo: site.swap.exists ? site.swap.sibling("pre-restore", time.compact) : nil, time: time,
+            warnings: warnings(answers),
+            configurationNotes: configurationNotes() + kept.map { "kept, although it differs from the backup: \($0.path)" }, data: data,
+            toolFiles: isRebuilt ? source.files.pgBackRestFiles.filter { !$0.exists } : [],
+            siteFiles: runbooks.filter { !$0.exists } + node.files,
+            next: isRebuilt
+                ? RecoveryText.nextAfterRebuild(site, input: input)
+                : RecoveryText.next(
+                    node: site.node, claimed: source.state.primary?.node, others: others, ownPort: configuration.raft.bindPort.number))
     }
 
     /// The archive is of this cluster, and knows this node, which is the one that was meant.
-    private func checkNames(_ source: RestoreSource, _ input: RestoreInput) throws(BastionError) {
+    private func checkNames() throws(BastionError) {
         guard source.manifest.cluster.name == site.clusterName else {
             throw refusal(
                 .preconditionFailed, "cluster_name_mismatch",
@@ -84,28 +113,8 @@ package struct RestoreBootstrap: Sendable {
         }
     }
 
-    /// No member of that cluster runs.
-    private func checkAnswers(_ answers: [MemberProbe.Answer], _ source: RestoreSource) throws(BastionError) {
-        let ours = answers.filter { $0.belongs(to: source.clusterID) }
-        if let live = ours.first(where: { $0.hasLeader }) {
-            throw refusal(
-                .preconditionFailed, "cluster_alive", "the cluster runs: node \"\(live.name)\" at \(live.address.description) has a leader",
-                hint: "this node comes back without an archive: `pgbastion node reset` and start here, then "
-                    + "`pgbastion node rejoin \(site.node)` on \(live.name); --assume-dead restores in spite of it")
-        }
-        if let running = ours.first {
-            throw refusal(
-                .preconditionFailed, "member_running",
-                "node \"\(running.name)\" at \(running.address.description) runs as a member of that cluster, without a leader",
-                hint: "stop it, or recover what it has with `pgbastion raft recover`; --assume-dead restores in spite of it")
-        }
-        let members = source.state.memberNodes.filter { $0.name != site.node && !site.isHere($0) }.map(\.name.rawValue)
-        try MemberSurvey.refuse(
-            MemberSurvey(answers: answers, cluster: source.clusterID, members: members).doubts, "or add --assume-dead")
-    }
-
     /// The data that are here belong to it.
-    private func checkPostgres(_ source: RestoreSource) throws(BastionError) {
+    private func checkPostgres() throws(BastionError) {
         guard let expected = source.manifest.postgres.systemIdentifier,
             let directory = configuration.postgresql?.dataDirectory, let found = PostgresIdentity.systemIdentifier(directory)
         else { return }
@@ -117,8 +126,8 @@ package struct RestoreBootstrap: Sendable {
         }
     }
 
-    private func warnings(_ source: RestoreSource, _ answers: [MemberProbe.Answer], _ input: RestoreInput) -> [String] {
-        var list: [String] = []
+    private func warnings(_ answers: [MemberProbe.Answer]) -> [String] {
+        var list = source.archive.warnings + node.warnings
         let age = Duration.milliseconds(wallClock() - source.manifest.createdAt.seconds * 1000)
         if age > configuration.backup.maxAge, input.allowOlder != true {
             list.append("the archive is \(RecoveryText.age(age)) old; backup.max_age is \(RecoveryText.age(configuration.backup.maxAge))")
@@ -127,11 +136,11 @@ package struct RestoreBootstrap: Sendable {
             list.append("the archive was made without a leader (--stale): it may lack the newest changes")
         }
         if source.manifest.source.assumedCommitted { list.append("the archive holds entries that were assumed to be committed") }
-        if let newer = source.newer, input.allowOlder != true { list.append("there is a newer good archive: \(newer)") }
+        if let newer = source.archive.newerID, input.allowOlder != true { list.append("there is a newer good archive: \(newer)") }
         let silent = answers.filter { $0.hello == nil }.map(\.name)
         if !silent.isEmpty { list.append("not reached: \(silent.joined(separator: ", ")); make sure that pgbastion is stopped there") }
         if configuration.postgresql?.dataDirectory == nil { list.append("this node has no PostgreSQL: it is a witness") }
-        if !source.isSealed { list.append("the archive has no sidecar (--override unsealed)") }
+        if !source.archive.isSealed { list.append("the archive has no sidecar (--override unsealed)") }
         if input.ignoresMembers {
             let alive = answers.filter { $0.belongs(to: source.clusterID) }.map(\.name)
             list.append("--assume-dead: members that run are ignored" + (alive.isEmpty ? "" : ": \(alive.joined(separator: ", "))"))
@@ -140,20 +149,15 @@ package struct RestoreBootstrap: Sendable {
     }
 
     /// The configuration here is not overwritten: what differs from the archived one, and which secrets it has to have.
-    private func configurationNotes(_ source: RestoreSource) throws(BastionError) -> [String] {
-        let secrets = source.manifest.secrets.redacted.map { "not in the archive: \($0.path) is taken from the configuration file here" }
-        var text: [UInt8] = []
-        _ = try ArchiveReader.read(source.file) { (path, piece) throws(BastionError) in
-            if path == ArchiveMember.configuration { text += Array(piece) }
-        }
-        guard !text.isEmpty else { return secrets }
+    private func configurationNotes() -> [String] {
+        guard !node.isBare else { return [] }
+        let keys = source.files.configuration.redactedKeys
+        let secrets = keys.map { "not in the archive: \($0) is taken from the configuration file here" }
         let archived: NodeConfiguration
-        do throws(ConfigurationErrors) {
-            archived = try ConfigurationFile.parse(text, file: "the archived configuration", tokenFiles: .skip).configuration
-        } catch {
+        do throws(BastionError) { archived = try source.files.configuration.parsed(as: "the archived configuration") } catch {
             return secrets
         }
-        let own = Set(["node.name", "node.address", "raft.bootstrap", "raft.join"] + source.manifest.secrets.redacted.map(\.path))
+        let own = Set(["node.name", "node.address", "raft.bootstrap", "raft.join", "api.auth_token"] + keys)
         let changes = ConfigurationChanges(from: archived, to: configuration)
         let differing = (changes.reloadable + changes.needsRestart).filter { !own.contains($0.key) }.sorted { $0.key < $1.key }
         return secrets + differing.map { "differs from the archived configuration: \($0)" }
@@ -172,26 +176,54 @@ package struct RestoreBootstrap: Sendable {
         package var claimedPrimary: NodeName?
         package var warnings: [String]
         package var next: [String]
+        var recovered: RecoveredPoint?
     }
 
     /// - Throws: `.io`; whatever it throws, the directory is the old one as a whole, or the new one as a whole.
-    package func carryOut(_ plan: Plan) async throws(BastionError) -> Outcome {
+    package func carryOut(_ plan: Plan, note: @escaping @Sendable (String) -> Void) async throws(BastionError) -> Outcome {
         var warnings = plan.warnings
-        if site.swap.exists, try !site.swap.content().isEmpty {
+        if !node.isBare, site.swap.exists, try !site.swap.content().isEmpty {
             // Best effort, and before the lock is taken: the directory is read like that of any stopped daemon.
             warnings += await SafetyBackup.make(site, series: "pre-restore").warnings
         }
+        let account = ServiceAccount(configuration)
+        for directory in [configuration.node.stateDirectory, TypedPath.parent(of: site.directory)] {
+            try account.createDirectory(directory, mode: 0o750)
+        }
         let hold = try site.hold()
         defer { withExtendedLifetime(hold) {} }
-        let former = plan.source.state
-        let change = RestoredDirectory(
-            site: site, kind: "pre-restore", time: plan.time, former: former,
-            from: RestoredFrom(
-                archiveID: plan.source.manifest.id, sha256: plan.source.sha256, by: by(plan.input), manner: .restore),
-            index: LogIndex(UInt64(plan.source.manifest.raft.index) + RestoreBootstrap.indexGap))
+        // The step most likely to fail comes first: until it succeeds the machine stays bare, and a retry may use other options.
+        for file in plan.toolFiles where !file.exists { try file.write(for: account) }
+        let recovered = try await restoreData(plan, note: note)
+        for file in plan.siteFiles where !file.exists { try file.write(for: account) }
+        if node.isBare { warnings += account.createBackupDirectory(configuration.backup) }
+        var change = RestoredDirectory(
+            site: site, kind: "pre-restore", time: plan.time, former: source.state,
+            from: RestoredFrom(archiveID: source.manifest.id, sha256: source.archive.sha256, by: by(input), manner: .restore),
+            index: LogIndex(UInt64(source.manifest.raft.index) + RestoreBootstrap.indexGap))
+        if plan.data != nil || !plan.createdFiles.isEmpty {
+            change.receipt = RestoreReceipt(files: plan.createdFiles, dataDirectory: plan.data?.dataDirectory)
+        }
         let made: RestoredDirectory.Made
         do throws(BastionError) { made = try change.putInPlace() } catch { throw asCommandError(error) }
-        return outcome(plan, made, warnings)
+        var outcome = outcome(plan, made, warnings)
+        outcome.recovered = recovered
+        return outcome
+    }
+
+    private func restoreData(_ plan: Plan, note: @escaping @Sendable (String) -> Void) async throws(BastionError) -> RecoveredPoint? {
+        guard let data = plan.data else { return nil }
+        async let answers = input.ignoresMembers ? nil : members.probe()
+        let point: RecoveredPoint
+        do throws(BastionError) { point = try await data.intoDataDirectory(note: note) } catch {
+            var failure = error
+            let secrets = plan.toolFiles.flatMap(\.missingSecrets)
+            let remedy = secrets.isEmpty ? error.hint ?? "correct the cause" : "supply \(secrets.joined(separator: ", "))"
+            failure.hint = "\(remedy); then run the restore again"
+            throw failure
+        }
+        if let answers = await answers { try members.requireStopped(answers) }
+        return point
     }
 
     private func by(_ input: RestoreInput) -> String {
@@ -206,13 +238,6 @@ package struct RestoreBootstrap: Sendable {
             clusterID: made.state.cluster?.id ?? made.clusterID, parentID: former.cluster?.id, epoch: made.state.cluster?.epoch ?? 1,
             movedTo: made.movedTo, cancelledDirectives: former.directives.filter(\.isOpen).map { "\($0.id)" },
             droppedMembers: former.memberNodes.map(\.name).filter { $0 != site.node }, claimedPrimary: former.primary?.node,
-            warnings: warnings,
-            next: RecoveryText.next(
-                node: site.node, claimed: former.primary?.node, others: plan.others(than: site.node),
-                ownPort: configuration.raft.bindPort.number))
+            warnings: warnings, next: plan.next)
     }
-}
-
-extension RestoreSource {
-    var clusterID: ClusterID? { state.cluster?.id ?? ClusterID(manifest.cluster.id) }
 }

@@ -30,22 +30,20 @@ package struct RestoreSection: Sendable {
         self.connect = connect
     }
 
-    func rehearse(_ archive: String, _ input: RestoreInput) async throws(BastionError) -> OperationRehearsal {
-        let plan = try await plan(archive, in: input.dir, overrides: input.override ?? [])
+    func rehearse(_ input: RestoreInput) async throws(BastionError) -> OperationRehearsal {
+        let plan = try await plan(input)
         return OperationRehearsal(plan.answer(isDone: false), name: plan.cluster, hasWork: !plan.isEmpty)
     }
 
-    func run(_ archive: String, _ input: RestoreInput) async throws(BastionError) -> OperationResult {
-        let plan = try await plan(archive, in: input.dir, overrides: input.override ?? [])
+    func run(_ input: RestoreInput) async throws(BastionError) -> OperationResult {
+        let plan = try await plan(input)
         try await carryOut(plan)
         return plan.answer(isDone: true)
     }
 
-    /// - Parameter directory: Where archives are looked for instead of `backup.dir`.
-    package func plan(_ word: String, in directory: String?, overrides: [String]) async throws(BastionError) -> Plan {
+    package func plan(_ input: RestoreInput) async throws(BastionError) -> Plan {
         let site = try RecoverySite(configurationPath: configurationPath, tokenFiles: .skip)
-        let folder = BackupFolder(directory, of: site)
-        let source = try RestoreSource.open(word, folder, mayBeUnsealed: overrides.contains("unsealed"))
+        let source = try await RestoreSource.open(input, configuration: site.configuration)
         let present = try await invoke("pgconfig.get", .object([]))
         guard source.manifest.cluster.name == site.clusterName else {
             throw refusal(
@@ -56,10 +54,12 @@ package struct RestoreSection: Sendable {
         var before: [String: String] = [:]
         for member in present["parameters"]?.members ?? [] { before[member.name] = member.value.string }
         let after = source.state.postgresParameters?.values ?? [:]
+        let redacted = source.manifest.secrets.settings
         return Plan(
             archive: source.manifest.id, cluster: site.clusterName,
             changes: after.sorted { $0.key < $1.key }.filter { before[$0.key] != $0.value }.map { ($0.key, before[$0.key], $0.value) },
-            removals: before.sorted { $0.key < $1.key }.filter { after[$0.key] == nil }.map { ($0.key, $0.value) },
+            removals: before.sorted { $0.key < $1.key }.filter { after[$0.key] == nil && redacted[$0.key] == nil }
+                .map { ($0.key, $0.value) },
             version: present["version"]?.integer ?? 0)
     }
 

@@ -17,23 +17,22 @@ enum RestoreText {
         var lines = [
             row(
                 "archive",
-                "\(manifest.id) (\(age) old, \(manifest.source.mode.rawValue), \(plan.source.isSealed ? "verified" : "verified, not sealed"))"
+                "\(manifest.id) (\(age) old, \(manifest.source.mode.rawValue), \(plan.source.archive.isSealed ? "verified" : "verified, not sealed"))"
             ),
             row(
                 "cluster",
                 "\(manifest.cluster.name) \(manifest.cluster.id.prefix(8)) epoch \(manifest.cluster.epoch) -> new id, epoch "
                     + "\(manifest.cluster.epoch + 1), paused"),
-            row("members", "\(members) -> \(site.node)"),
+            row("members", "\(members) -> \(site.node) at \(site.configuration.node.address)"),
             row("directives", open == 0 ? "0 pending" : "\(open) pending are cancelled, never executed"),
             row("postgres", postgres(plan, site)),
         ]
         lines.append(row("moves", plan.movesTo.map { "\(site.directory) -> \($0)" } ?? "nothing: \(site.directory) does not exist"))
+        lines += plan.createdFiles.map { row("creates", $0) }
+        lines += plan.missingSecrets.map { row("secret", "supply again: \($0)") }
         lines += plan.configurationNotes.map { row("config", $0) }
         lines += plan.warnings.map { row("warning", $0) }
-        let next = RecoveryText.next(
-            node: site.node, claimed: state.primary?.node, others: plan.others(than: site.node),
-            ownPort: site.configuration.raft.bindPort.number)
-        lines.append(row("next", next.joined(separator: "; ")))
+        lines.append(row("next", plan.next.joined(separator: "; ")))
         return lines.joined(separator: "\n")
     }
 
@@ -42,6 +41,9 @@ enum RestoreText {
     }
 
     private static func postgres(_ plan: RestoreBootstrap.Plan, _ site: RecoverySite) -> String {
+        if let data = plan.data {
+            return "restore with \(data.plan.method.name) into \(data.dataDirectory), replay WAL up to \(data.plan.target.text)"
+        }
         let found = site.configuration.postgresql?.dataDirectory.flatMap { PostgresIdentity.systemIdentifier($0) }
         let identity =
             found == nil
@@ -55,11 +57,24 @@ enum RestoreText {
     static func data(_ plan: RestoreBootstrap.Plan, _ site: RecoverySite) -> JSONValue {
         let manifest = plan.source.manifest
         return .record([
-            ("archive", .string(manifest.id)), ("sha256", .string(plan.source.sha256)), ("cluster", .string(manifest.cluster.name)),
+            ("archive", .string(manifest.id)), ("sha256", .string(plan.source.archive.sha256)), ("cluster", .string(manifest.cluster.name)),
             ("parent_id", .string(manifest.cluster.id)), ("epoch", .number("\(manifest.cluster.epoch + 1)")),
             ("members", .array(plan.source.state.memberNodes.map { .string($0.name.rawValue) })), ("moved_to", .optional(plan.movesTo)),
             ("configuration", .array(plan.configurationNotes.map { .string($0) })), ("warnings", .array(plan.warnings.map { .string($0) })),
+            ("files", .array(plan.createdFiles.map { .string($0) })), ("missing_secrets", .array(plan.missingSecrets.map { .string($0) })),
+            ("method", .optional(plan.data?.plan.method.name)), ("target", .optional(plan.data?.plan.target.text)),
         ])
+    }
+
+    /// What a restore did besides replacing the Raft directory, and what it leaves to the operator.
+    static func notes(_ plan: RestoreBootstrap.Plan, _ outcome: RestoreBootstrap.Outcome, _ site: RecoverySite) -> [String] {
+        var lines = (plan.toolFiles + plan.siteFiles).map { "created \($0.path)" }
+        if let point = outcome.recovered {
+            lines.append("data: \(point.summary)")
+        } else if let directory = site.configuration.postgresql?.dataDirectory, PostgresIdentity.systemIdentifier(directory) == nil {
+            lines.append("data: not restored; fill \(directory) before you accept this node as the primary")
+        }
+        return lines + plan.configurationNotes + plan.missingSecrets.map { "secret to supply again: \($0)" }
     }
 
     static func outcome(_ outcome: RestoreBootstrap.Outcome, _ what: String, _ site: RecoverySite, _ notes: [String]) -> String {
@@ -71,7 +86,7 @@ enum RestoreText {
             lines.append("cancelled directives: \(outcome.cancelledDirectives.joined(separator: ", "))")
         }
         if !outcome.droppedMembers.isEmpty {
-            lines.append("no members any more: \(outcome.droppedMembers.map(\.rawValue).joined(separator: ", "))")
+            lines.append("removed from membership: \(outcome.droppedMembers.map(\.rawValue).joined(separator: ", "))")
         }
         return (lines + notes + outcome.next.map { "next: \($0)" }).joined(separator: "\n")
     }
@@ -83,19 +98,24 @@ enum RestoreText {
             ("epoch", .number("\(outcome.epoch)")), ("voters", .array([.string(site.node.rawValue)])),
             ("moved_to", .optional(outcome.movedTo)), ("cancelled_directives", .array(outcome.cancelledDirectives.map { .string($0) })),
             ("dropped_members", .array(outcome.droppedMembers.map { .string($0.rawValue) })),
+            ("recovered_lsn", .optional(outcome.recovered?.lsn.description)),
+            ("last_commit_at", .optional(outcome.recovered?.lastCommitAt)),
             ("next", .array(outcome.next.map { .string($0) })),
         ])
     }
 
-    static func undo(_ plan: RestoreUndo.Plan, _ site: RecoverySite, isDone: Bool) -> OperationResult {
+    static func undo(_ plan: RestoreUndo.Plan, _ site: RecoverySite, isDone: Bool, quarantine: String? = nil) -> OperationResult {
         let verb = isDone ? "was" : "would be"
-        let lines: [String] =
-            plan.previous.map {
-                ["\($0) \(verb) put back as \(site.directory)", "what was restored \(isDone ? "is" : "would be") kept as \(plan.undone)"]
-            } ?? ["the interrupted restore of \(site.directory) \(verb) taken back"]
+        var lines = plan.previous.map { ["\($0) \(verb) put back as \(site.directory)"] } ?? []
+        lines.append(
+            plan.marker == nil
+                ? "the interrupted restore of \(site.directory) \(verb) taken back"
+                : "what was restored \(isDone ? "is" : "would be") kept as \(plan.undone)")
+        if let data = plan.receipt?.dataDirectory { lines.append("the data in \(data) \(verb) moved to \(quarantine ?? "quarantine")") }
+        lines += (plan.receipt?.files ?? []).map { "\($0) \(verb) renamed to \($0)\(plan.suffix)" }
         return OperationResult(
             text: lines.joined(separator: "\n"),
-            data: .record([("moved_to", plan.previous == nil ? .null : .string(plan.undone)), ("restored_from", .optional(plan.previous))]))
+            data: .record([("moved_to", plan.marker == nil ? .null : .string(plan.undone)), ("restored_from", .optional(plan.previous))]))
     }
 
     static func reset(_ plan: NodeReset.Plan, _ site: RecoverySite, isDone: Bool) -> OperationResult {
@@ -103,9 +123,13 @@ enum RestoreText {
         if let aside = plan.movesTo {
             lines.append("\(site.directory) \(isDone ? "is now" : "would become") \(aside), and an empty directory takes its place")
             lines.append("PostgreSQL's data is not touched")
-            lines.append("next: systemctl start pgbastion; on a member: pgbastion node rejoin \(site.node)")
-        } else {
+        } else if !plan.bootstraps {
             lines.append("\(site.directory) is empty: nothing to do")
+        }
+        if plan.bootstraps {
+            lines.append("next: systemctl start pgbastion  # creates a new cluster from this node's data")
+        } else if plan.movesTo != nil {
+            lines.append("next: systemctl start pgbastion; pgbastion status")
         }
         lines += plan.purges.map { "\(isDone ? "removed" : "would remove") \($0)" }
         return OperationResult(

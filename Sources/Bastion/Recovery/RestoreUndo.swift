@@ -1,15 +1,22 @@
 import BackupArchive
 import ClusterModel
 import ConfigFiles
+import Glibc
+import PostgresControl
 import RaftIO
 
 /// `restore --undo` and `raft recover --undo`: the directory from before is put back, until the restored one was started.
 package struct RestoreUndo: Sendable {
     package struct Plan: Sendable {
-        /// nil: an interrupted exchange is taken back.
+        /// nil: there was no directory before.
         package var previous: String?
         package var undone: String
+        /// nil: an interrupted exchange is taken back.
         package var marker: RestoredMarker?
+        var receipt: RestoreReceipt?
+
+        /// Appended to the name of each file that the restore created.
+        var suffix: String { ".undone-" + (undone.split(separator: "-").last ?? "") }
     }
 
     let site: RecoverySite
@@ -29,12 +36,15 @@ package struct RestoreUndo: Sendable {
             }
             throw refusal(.notFound, "not_found", "\"\(site.directory)\" was not restored: there is nothing to undo")
         }
-        guard let previous = previous(of: marker) else {
+        let previous = previous(of: marker)
+        var receipt = try RestoreReceipt.read(in: site.directory)
+        receipt?.files.removeAll { !mayRename($0) }
+        guard previous != nil || (marker.previous == nil && receipt != nil) else {
             throw refusal(
                 .notFound, "not_found", "the directory from before the restore is not there",
                 detail: marker.previous.map { "it was kept as \"\(site.swap.kept($0))\"" } ?? "There was none when it was restored.")
         }
-        return Plan(previous: previous, undone: undone, marker: marker)
+        return Plan(previous: previous, undone: undone, marker: marker, receipt: receipt)
     }
 
     /// A crash between exchange and rename leaves the old directory under the name of the staged one.
@@ -44,14 +54,39 @@ package struct RestoreUndo: Sendable {
         return candidates.map { site.swap.kept($0) }.first { FileOwner(of: $0) != nil && $0 != site.directory }
     }
 
-    package func carryOut(_ plan: Plan) throws(BastionError) {
+    /// Deletes nothing.
+    ///
+    /// - Returns: Where the restored data is now.
+    package func carryOut(_ plan: Plan) async throws(BastionError) -> String? {
         let hold = try site.hold()
         defer { withExtendedLifetime(hold) {} }
+        var quarantine: String?
+        if let directory = plan.receipt?.dataDirectory, let postgresql = site.configuration.postgresql, DataRestore.hasData(directory) {
+            quarantine = try await DataRestore.moveAside(
+                site.configuration.postgresInput(postgresql, dataDirectory: directory), user: ServiceAccount(site.configuration).name)
+        }
         do throws(BastionError) {
-            guard let previous = plan.previous else { return try site.swap.takeBack() }
-            try site.swap.putBack(previous, keepingAs: plan.undone)
+            if let previous = plan.previous {
+                try site.swap.putBack(previous, keepingAs: plan.undone)
+            } else if plan.marker != nil {
+                try site.moveAside(to: plan.undone)
+            } else {
+                try site.swap.takeBack()
+            }
         } catch {
             throw asCommandError(error)
         }
+        for path in (plan.receipt?.files ?? []).reversed() where rename(path, path + plan.suffix) != 0 && errno != ENOENT {
+            throw BastionError(.io, "could not rename \"\(path)\"", detail: String(cString: strerror(errno)))
+        }
+        return quarantine
+    }
+
+    /// Safety: the service user can write the receipt, so root renames only what a restore can have created.
+    private func mayRename(_ path: String) -> Bool {
+        let configuration = site.configuration
+        let directories = [TypedPath.parent(of: site.configurationPath) + "/runbooks.d/", PgBackRestFiles().directory + "/"]
+        return [TypedPath.absolute(site.configurationPath), configuration.api.authTokenFile, configuration.raft.secretFile].contains(path)
+            || (directories.contains { path.hasPrefix($0) } && !path.contains("/../"))
     }
 }

@@ -15,6 +15,7 @@ struct RestoredDirectory {
     let former: ClusterState
     let from: RestoredFrom
     let index: LogIndex
+    var receipt: RestoreReceipt?
 
     struct Made {
         var clusterID: ClusterID
@@ -35,11 +36,13 @@ struct RestoredDirectory {
         do { bytes = try StateCodec.encode(state) } catch {
             throw BastionError(.internal, "the state cannot be written", detail: "\(error)")
         }
+        var files = [RestoredMarker.fileName: try marker.encoded()]
+        files[RestoreReceipt.fileName] = receipt.map { PeerCoding.encode($0) }
         let staged = try StagedDirectory(
             site.swap.sibling("restore", time.compact),
             StagedDirectory.Content(
                 clusterID: newID, epoch: state.cluster?.epoch ?? 1, memberID: member, index: index, state: bytes,
-                files: [RestoredMarker.fileName: try marker.encoded()]),
+                files: files),
             owner: site.owner)
         defer { withExtendedLifetime(staged) {} }
         do throws(BastionError) {

@@ -100,19 +100,6 @@ package enum BackupOperations {
         scope: .offline, errorCodes: [.integrity, .invalidData, .notFound],
         examples: ["pgbastion backup verify", "pgbastion backup verify --all --level quick"])
 
-    package static let drill = OperationDefinition(
-        name: "backup.drill", summary: "try a restore without touching this node",
-        discussion: """
-            Verifies the archive, restores it into a private temporary directory, starts one isolated member on it without any
-            port, and compares the state with what a restore of this archive has to give. The directory is removed, the date
-            recorded.
-            """,
-        parameters: [
-            archive(required: false), ParameterDefinition(name: "temp", kind: .text, help: "where the temporary directory is made"),
-            directory,
-        ],
-        scope: .offline, errorCodes: [.integrity, .notFound, .invalidData, .io], examples: ["pgbastion backup drill"])
-
     package static let prune = OperationDefinition(
         name: "backup.prune", summary: "remove the backups that the retention policy no longer keeps",
         discussion: "With --dry-run every archive is listed with the decision and the rules it comes from.",

@@ -145,24 +145,6 @@ package struct BackupVerifyOutput: OperationOutput {
     }
 }
 
-/// `backup drill`
-package struct BackupDrillOutput: OperationOutput {
-    package var id: String
-    package var ok: Bool
-    package var stateSHA256: String
-    package var durationSeconds: Double
-    package var steps: [String]
-    package init(id: String, ok: Bool, stateSHA256: String, durationSeconds: Double, steps: [String]) {
-        self.id = id
-        self.ok = ok
-        self.stateSHA256 = stateSHA256
-        self.durationSeconds = durationSeconds
-        self.steps = steps
-    }
-    package var names: [String] { [id] }
-    package var text: String { (steps + ["drill of \(id) passed in \(DecimalText.oneDigit(durationSeconds)) s"]).joined(separator: "\n") }
-}
-
 /// `backup prune`
 package struct BackupPruneOutput: OperationOutput {
     package struct Row: Codable, Sendable, Hashable {

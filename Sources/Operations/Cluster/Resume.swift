@@ -5,6 +5,7 @@ package enum ResumeOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var acceptPrimary: NodeName?
         package var assumeDead: [NodeName]?
+        package var preferNewest: Bool?
         package init(acceptPrimary: NodeName? = nil, assumeDead: [NodeName]? = nil) {
             self.acceptPrimary = acceptPrimary
             self.assumeDead = assumeDead
@@ -20,11 +21,13 @@ package enum ResumeOperation: CatalogueOperation {
             """,
         parameters: [
             ParameterDefinition(
-                name: "accept_primary", kind: .nodeName, help: "after a restore: the node whose PostgreSQL counts", example: "node1",
+                name: "accept_primary", kind: .nodeName, help: "after a restore: the node to promote", example: "node1",
                 raisesRiskTo: .disruptive),
             ParameterDefinition(
                 name: "assume_dead", kind: .textList, help: "with --accept-primary: former nodes that will not come back writable",
                 example: "node2"),
+            ParameterDefinition(
+                name: "prefer_newest", kind: .flag, help: "with --accept-primary: promote another member instead if it has newer data"),
         ],
         risk: .reversible, scope: .leader, checks: ["one_primary", "not_most_recent*"],
         errorCodes: [.noLeader, .preconditionFailed, .notFound],
@@ -32,12 +35,45 @@ package enum ResumeOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> PauseOutput {
         if let primary = input.acceptPrimary {
-            return try await PauseOutput.change(
-                .acceptPrimary(primary, assumeDead: input.assumeDead ?? []), active: false, in: context)
+            return try await accept(primary, input: input, in: context)
         }
-        guard input.assumeDead == nil else {
-            throw BastionError(.invalidRequest, "assume_dead needs accept_primary", hint: "`pgbastion resume --accept-primary NODE`")
+        guard input.assumeDead == nil, input.preferNewest != true else {
+            let option = input.assumeDead == nil ? "prefer_newest" : "assume_dead"
+            throw BastionError(.invalidRequest, "\(option) needs accept_primary", hint: "`pgbastion resume --accept-primary NODE`")
         }
         return try await PauseOutput.change(.resume, active: false, in: context)
+    }
+
+    /// Limit: how long daemons that have just started get to elect a Raft leader and report their WAL positions.
+    private static let startupTimeout: Duration = .seconds(15)
+    /// Limit: how long the promotion is awaited. It includes one lease of the former cluster.
+    private static let promotionTimeout: Duration = .seconds(45)
+
+    private static func accept(
+        _ named: NodeName, input: Input, in context: OperationContext
+    ) async throws(BastionError) -> PauseOutput {
+        let deadline = ContinuousClock.now + (context.waitLimit ?? .zero)
+        // After the timeout the Raft leader's refusal says what is missing.
+        _ = await ViewWatch.first(of: context.gateway, limit: min(deadline - .now, startupTimeout)) { view in
+            let members = view.nodes.filter { $0.kind == .data && view.peer(named: $0.name) != nil }
+            let haveReported = view.raft.leader != nil && !members.isEmpty && members.allSatisfy { $0.lsn != nil }
+            return view.barrier == nil || haveReported ? view : nil
+        }
+        let node = input.preferNewest == true ? newest(in: await context.gateway.view(), preferring: named) : named
+        var output = try await PauseOutput.change(.acceptPrimary(node, assumeDead: input.assumeDead ?? []), active: false, in: context)
+        guard !context.dryRun, !output.alreadySo, context.waitLimit != nil else { return output }
+        let serving = await ViewWatch.first(of: context.gateway, limit: min(deadline - .now, promotionTimeout)) { view in
+            view.primary?.phase == "serving" ? view : nil
+        }
+        output.summary += serving == nil ? "; it does not accept writes yet: see `pgbastion status`" : " and accepts writes"
+        return output
+    }
+
+    /// A server that is writable already, else the one with the most WAL. The Raft leader checks the choice as any other.
+    private static func newest(in view: ClusterView, preferring named: NodeName) -> NodeName {
+        guard let barrier = view.barrier, var best = view.nodes.first(where: { $0.name == named }) else { return named }
+        func position(_ node: NodeView) -> (UInt32, UInt64) { (node.timeline?.rawValue ?? 0, node.lsn?.rawValue ?? 0) }
+        for node in view.nodes where position(node) > position(best) { best = node }
+        return barrier.verified.first ?? best.name
     }
 }

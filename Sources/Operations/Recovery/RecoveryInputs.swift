@@ -1,7 +1,7 @@
 import ClusterModel
 
 /// The parameters of `restore`, also as `restore.bootstrap` and `restore.undo`.
-package struct RestoreInput: Codable, Sendable {
+package struct RestoreInput: Codable, Sendable, DataRestoreOptions {
     package var archive: String?
     package var dir: String?
     package var bootstrap: Bool?
@@ -15,6 +15,16 @@ package struct RestoreInput: Codable, Sendable {
     package var voters: [String]?
     package var node: String?
     package var allowOlder: Bool?
+    package var identity: String?
+    package var address: String?
+    package var tokenFile: String?
+    package var set: [String]?
+    package var noData: Bool?
+    package var method: String?
+    package var dataBackup: String?
+    package var target: String?
+    package var targetTimeline: String?
+    package var targetExclusive: Bool?
 
     package init(archive: String? = nil) { self.archive = archive }
 
@@ -50,6 +60,9 @@ package struct ConfigInitInput: Codable, Sendable {
     package var bootstrap: Bool?
     package var join: String?
     package var tokenFile: String?
+    package var fromBackup: String?
+    package var dir: String?
+    package var identity: String?
     package var out: String?
     package var force: Bool?
     package var set: [String]?

@@ -23,7 +23,7 @@ package enum RecoveryOperations {
     }
 
     package static let restoreBootstrap: OperationDefinition = {
-        var definition = restore.mode("bootstrap", taking: ["archive", "dir", "as_new_node", "assume_dead", "override"])
+        var definition = restore.mode("bootstrap", taking: restore.parameters.map(\.name).filter { !restore.command.modes.contains($0) })
         definition.parameters += formerParameters
         return definition
     }()
@@ -34,25 +34,25 @@ package enum RecoveryOperations {
     private static let formerParameters = [
         ParameterDefinition(name: "force", kind: .flag, help: "as assume_dead"),
         ParameterDefinition(name: "voters", kind: .textList, help: "the nodes that shall vote again: this one, and those to be added next"),
-        ParameterDefinition(name: "node", kind: .text, help: "refuse on any other node than this"),
         ParameterDefinition(name: "allow_older", kind: .flag, help: "an old archive is meant: no warning of its age or of newer ones"),
     ]
 
     package static let restore = OperationDefinition.local(
-        "restore", "bring back the cluster state from a backup",
+        "restore", "restore the cluster state, or a whole node, from a backup",
         discussion: """
-            ARCHIVE is an id, a path, `latest`, `latest-verified` (the newest that passes verification now), @TIME (the newest
-            one from that time or before), or - for standard input. --bootstrap makes a new cluster of this node alone with
-            the saved state: new cluster id, next epoch, paused, nothing pending is ever executed. It needs no
-            `raft.bootstrap: true`, touches neither PostgreSQL nor the configuration file, and keeps the old directory beside
-            the new one until you remove it. --undo puts it back, until the first start.
+            ARCHIVE is an id, a path, a URL, `latest`, `latest-verified` (the newest that passes verification now), @TIME (the
+            newest one from that time or before), or - for standard input. --bootstrap makes a new, paused cluster of this node
+            alone from the saved state, and keeps the old Raft directory beside the new one. It also recreates what this machine
+            lacks: the configuration file, an API token, site runbooks and, if the data directory is empty, the PostgreSQL data.
+            It overwrites no file and no data. --undo reverses it, until the first start.
             """,
         parameters: [
             ParameterDefinition(
-                name: "archive", kind: .text, help: "backup: id, path, latest, latest-verified, @TIME or -", position: 0, example: "latest"),
-            BackupOperations.directory,
+                name: "archive", kind: .text, help: "backup: id, path, URL, latest, latest-verified, @TIME or -", position: 0,
+                example: "latest"),
+            BackupOperations.directory, BackupOperations.identity,
             ParameterDefinition(
-                name: "bootstrap", kind: .flag, help: "found a new cluster of this node with the saved state; the daemon is stopped",
+                name: "bootstrap", kind: .flag, help: "bootstrap a cluster of this node with the saved state; the daemon is stopped",
                 raisesRiskTo: .destructive),
             ParameterDefinition(name: "to", kind: .text, help: "only unpack, into a new or empty directory", example: "/tmp/look"),
             ParameterDefinition(
@@ -61,18 +61,25 @@ package enum RecoveryOperations {
             ParameterDefinition(
                 name: "undo", kind: .flag, help: "put the directory from before the last restore back", raisesRiskTo: .destructive),
             ParameterDefinition(name: "as_new_node", kind: .flag, help: "this node need not be a member in the archive"),
-            ParameterDefinition(name: "assume_dead", kind: .flag, help: "members that answer do not stop it"),
-            ParameterDefinition(name: "override", kind: .textList, help: "let this check not refuse", example: "unsealed"),
-        ],
+            ParameterDefinition(name: "assume_dead", kind: .flag, help: "proceed even if members are reachable"),
+            ParameterDefinition(name: "override", kind: .textList, help: "skip this check", example: "unsealed"),
+            ParameterDefinition(name: "node", kind: .text, help: "the member to restore; refused if the configuration file names another"),
+            ParameterDefinition(name: "address", kind: .text, help: "node.address for a new configuration file", example: "10.0.2.1"),
+            ParameterDefinition(
+                name: "set", kind: .textList, help: "KEY=VALUE for a new configuration file; an empty value omits the key",
+                example: "vip.interface=ens3"),
+            ParameterDefinition(name: "token_file", kind: .text, help: "file with the API token to use instead of a new one"),
+            ParameterDefinition(name: "no_data", kind: .flag, help: "do not restore the PostgreSQL data"),
+        ] + RestoreInput.dataParameters,
         examples: [
             "pgbastion restore latest --bootstrap --dry-run", "pgbastion restore latest --bootstrap",
             "pgbastion restore @2026-02-15T02:00:00Z --bootstrap --confirm prod", "pgbastion restore latest --to /tmp/look",
-            "pgbastion restore --undo",
+            "pgbastion restore latest --dir /mnt/offsite --bootstrap --target time=2026-02-17T02:00:00Z", "pgbastion restore --undo",
         ],
         risk: .reads,
         checks: [
             "node_running", "cluster_name_mismatch", "node_unknown", "cluster_alive", "member_running", "member_unclear", "already_started",
-            "unsealed*",
+            "unsealed*", "no_method", "data_exists", "target_unclear", "postgres_missing",
         ],
         errorCodes: [
             .preconditionFailed, .nodeRunning, .notConfirmed, .locked, .integrity, .notFound, .invalidData, .io, .invalidConfiguration,
@@ -89,7 +96,7 @@ package enum RecoveryOperations {
         parameters: [
             ParameterDefinition(name: "plan", kind: .flag, help: "only look (the default)"),
             ParameterDefinition(
-                name: "apply", kind: .flag, help: "found a new cluster of this node with its state; the daemon is stopped",
+                name: "apply", kind: .flag, help: "bootstrap a cluster of this node with its state; the daemon is stopped",
                 raisesRiskTo: .destructive),
             ParameterDefinition(name: "undo", kind: .flag, help: "put the directory from before back", raisesRiskTo: .destructive),
             ParameterDefinition(
@@ -137,7 +144,8 @@ package enum RecoveryOperations {
             member: HOST[:PORT] is its Raft port, a URL its API. By way of the Raft port the daemon then joins by itself when it
             is started. --token-file names a copy of the members' token, or - for standard input: the member must
             have the same, and this node gets it. Refuses an existing file; --force prints the difference first and keeps the
-            old file as FILE.old.
+            old file as FILE.old. --from-backup also takes the node-level settings (backups, hooks, paths), the site runbooks and
+            pgBackRest's configuration from a backup.
             """,
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "name of this node; default: the machine's", example: "node1"),
@@ -147,6 +155,8 @@ package enum RecoveryOperations {
             ParameterDefinition(name: "bootstrap", kind: .flag, help: "this node founds the cluster"),
             ParameterDefinition(name: "join", kind: .text, help: "a running member of the cluster to join", example: "10.0.1.1"),
             ParameterDefinition(name: "token_file", kind: .text, help: "file with the token of the members, or -", example: "api-token"),
+            ParameterDefinition(name: "from_backup", kind: .text, help: "with --join: backup that has the site's files", example: "latest"),
+            BackupOperations.directory, BackupOperations.identity,
             ParameterDefinition(name: "out", kind: .text, help: "file to write instead of --config", example: "node1.yaml"),
             ParameterDefinition(name: "force", kind: .flag, help: "replace an existing file"),
             ParameterDefinition(

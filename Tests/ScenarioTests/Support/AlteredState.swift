@@ -30,8 +30,8 @@ enum AlteredState {
     static func archive(
         from path: String, to folder: String, configuration: String,
         adding directives: [(id: String, type: DirectiveRecord.Kind, node: NodeName)]
-    ) throws -> String {
-        let source = try RestoreSource.open(path, BackupFolder(directory: folder, clusterName: "sandbox"), mayBeUnsealed: true)
+    ) async throws -> String {
+        let source = try await RestoreSource.open(RestoreInput(archive: path), configuration: nil)
         var state = source.state
         let token = FencingToken((state.primary?.token.rawValue ?? 0) + 1)
         for directive in directives {

@@ -1,0 +1,62 @@
+"""A cluster that keeps off-site what docs/disaster-recovery.md asks for: data in pgBackRest, state backups in /store/state."""
+
+from Lab import wait
+
+PAGE = "docs/disaster-recovery.md"
+DATA = "/var/lib/postgresql/15/main"
+CONFIGURATION = "/etc/pgbastion/pgbastion.yaml"
+RUNBOOK = "/etc/pgbastion/runbooks.d/site.yaml"
+RESTORE = "pgbastion restore latest --dir /store/state --bootstrap --confirm main"
+PGBACKREST = f"""[main]
+pg1-path={DATA}
+pg1-port=5434
+[global]
+repo1-path=/store/data
+repo1-retention-full=9
+log-level-file=off
+compress-type=lz4
+start-fast=y
+"""
+
+
+def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
+    """Has one base backup. The state backup is made by the last node."""
+    nodes = [lab.machine(f"node{number}") for number in range(1, size + 1)]
+    first = nodes[0]
+    for node in nodes:
+        node.write("/etc/pgbackrest.conf", pgbackrest)
+        node.write(RUNBOOK, node.read("/usr/share/pgbastion/runbooks/backup-now.yaml").replace("name: backup-now", "name: site"))
+        lab.configure(node, join=None if node is first else first, settings={"backup.copy_to": "/store/state"} | (settings or {}))
+        node.run("systemctl enable --now pgbastion")
+        if node is first:
+            enable_archiving(first)
+    lab.write(10)
+    base_backup(first)
+    lab.wait_healthy(nodes)
+    nodes[-1].run("pgbastion backup")
+    return nodes
+
+
+def enable_archiving(node):
+    node.run("pgbastion wait primary --timeout 2m")
+    node.run("pgbackrest --stanza=main stanza-create", user="postgres")
+    node.type("pgbastion pgconfig set archive_mode=on 'archive_command=pgbackrest --stanza=main archive-push %p' --override pgconfig.allowed")
+    wait("the setting is written", 60, lambda: node.sql("SELECT count(*) > 0 FROM pg_file_settings WHERE name = 'archive_mode'") == "t")
+    node.run(f"pgbastion node restart {node.name} --yes && pgbastion wait primary")
+
+
+def base_backup(primary):
+    primary.run("pgbackrest --stanza=main --type=full backup", user="postgres", timeout=900)
+
+
+def archive_wal(primary):
+    """Returns when every commit is in the WAL archive."""
+    primary.run("pgbackrest --stanza=main check", user="postgres")
+
+
+def destroy(lab):
+    """Destroys every machine, the primary last, so that no replica is promoted meanwhile."""
+    primary = lab.primary()
+    archive_wal(primary)
+    for machine in sorted(lab.machines, key=lambda machine: machine is primary):
+        machine.destroy()
