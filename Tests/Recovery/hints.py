@@ -84,6 +84,8 @@ def _type_steps(lab, hint: Hint) -> list[Hint]:
     """Stops at the first error, and returns what that suggests."""
     for name, command in hint.steps:
         expect(any(machine.name == name for machine in lab.machines), f"the hint names the unknown node {name}: {hint.text}")
-        if lab[name].is_on and (output := lab[name].type(command, check=False)).status:
+        output = lab[name].type(command, check=False)
+        # The exit status of `status` describes the cluster.
+        if output.status and command != "pgbastion status":
             return quoted_hints(name, output)
     return []
