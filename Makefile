@@ -174,7 +174,10 @@ chaos: setup program
 	$(AS_ROOT) env PATH="$$PATH" PGBASTION_BINARY="$$PGBASTION_BINARY" \
 		python3 Tests/Chaos/chaos.py --minutes $(MINUTES) $(if $(SEED),--seed $(SEED))
 
+# The S3 server of the off-site tests comes from conda-forge.
 test-recovery: setup program
+	@command -v minio >/dev/null || test -x .build/minio/bin/minio || \
+		micromamba create -q -y -p $(CURDIR)/.build/minio --override-channels -c conda-forge minio-server
 	@$(MAKE) --no-print-directory lab-package
 	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
 
@@ -246,7 +249,7 @@ conformance: setup program
 
 runbooks: setup program
 	$(PROGRAM) runbook lint --dir runbooks --strict
-	$(PROGRAM) runbook test runbooks/tests --dir runbooks --coverage
+	$(PROGRAM) runbook test runbooks/tests --dir runbooks --coverage --strict
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --on sandbox --report markdown=-
 
 # Outages as a client sees them, against the limits of the product.
