@@ -66,7 +66,8 @@ steps:
     title: The new cluster writes into no archive until you say so
     manual:
       instructions: >-
-        Look whether the data are what you wanted. Then give the cluster an archive of its own, never that of a cluster that still
+        Check the recovered LSN and last commit time in `pgbastion status`.
+        Then give the cluster an archive of its own, never that of a cluster that still
         lives: `pgbastion pgconfig set archive_mode=on archive_command=… --override pgconfig.allowed`, `pgbastion node restart
         ${params.node}`, and a first full backup. Without an archive: `pgbastion pgconfig set archive_mode=off`. Then acknowledge:
         `pgbastion runbook resume ${run.id} --ack archive`.
