@@ -42,6 +42,7 @@ struct RunEvidence {
                 hint: "finish it with `pgbastion runbook resume` or `pgbastion runbook abort`")
         }
         if read("plan.json") == nil, let plan = try await plan(of: memory) { try save(plan.document.bytes, as: "plan.json") }
+        let redaction = RunRedaction(journal: journal)
         var members: [FileBundle.Member] = []
         var warnings: [String] = []
         for name in RunEvidence.files + runbookFiles {
@@ -49,7 +50,9 @@ struct RunEvidence {
                 warnings.append("\(name) was not recorded for this run")
                 continue
             }
-            members.append(FileBundle.Member(name, Array(text.utf8)))
+            let redacted = try redaction.redact(text: text, fileName: name)
+            if redacted != text { warnings.append("secrets were redacted in \(name)") }
+            members.append(FileBundle.Member(name, Array(redacted.utf8)))
         }
         let checksums = FileBundle.Member("SHA256SUMS", Array(members.map { "\($0.sha256)  \($0.path)\n" }.joined().utf8))
         let endedAt = ArchiveTime(seconds: (journal.lines.last?["at"]?.integer ?? 0) / 1000)
