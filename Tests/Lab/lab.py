@@ -16,6 +16,17 @@ from .machine import Machine, remove_cgroup
 SERVER_LOG = "/var/lib/pgbastion/postgresql/postgresql.log"
 
 
+def _slower_timing() -> dict[str, str]:
+    """The lease that LAB_LEASE gives in seconds, and Raft's timing in the default proportion to it."""
+    if not (seconds := int(os.environ.get("LAB_LEASE", "0").removesuffix("s"))):
+        return {}
+    return {
+        "failover.primary_lease": f"{seconds}s",
+        "raft.election_timeout": f"{seconds * 200}ms",
+        "raft.heartbeat_interval": f"{seconds * 33}ms",
+    }
+
+
 class Lab:
     """A context manager, to be used in `namespaces.inside`. Leaving it runs the closing checks; a failure saves the logs in `results`."""
 
@@ -115,9 +126,7 @@ class Lab:
 
     def configure(self, machine: Machine, join: Machine | None = None, settings: dict[str, str] | None = None) -> None:
         """Runs `config init` to bootstrap, or to join the cluster of `join`, and leaves files of the operator beside the product's."""
-        settings = dict(settings or {})
-        if not join and "LAB_LEASE" in os.environ:
-            settings.setdefault("failover.primary_lease", os.environ["LAB_LEASE"])
+        settings = _slower_timing() | (settings or {})
         self.cluster_name = settings.get("cluster.name", self.cluster_name)
         self.is_synchronous &= settings.get("synchronous.mode") != "off"
         options = f"--join {join.address} --token-file -" if join else "--bootstrap"
