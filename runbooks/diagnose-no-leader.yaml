@@ -15,6 +15,8 @@ steps:
   - { id: log-positions, run: raft.status, on_failure: continue }
   - id: advice
     title: Wait, or recover
+    # Without a daemon nothing is known about the quorum.
+    skip_if: { path: raft.voters, equals: 0 }
     assert:
       that: { path: raft.has_quorum, equals: true }
       message: >-

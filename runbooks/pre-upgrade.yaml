@@ -26,7 +26,11 @@ steps:
     run: upgrade-check
     with: { to: "${params.to}", binary: "${params.binary}" }
     when: { value: "${params.binary}", exists: true }
-    expect: { value: "${steps.check-binary.checks}", none: { result: { equals: fail }, severity: { equals: error } } }
+    expect:
+      value: "${steps.check-binary.checks}"
+      none:
+        result: { equals: fail }
+        id: { in: [ upgrade.step, upgrade.config_version, upgrade.state_schema, upgrade.protocol, upgrade.postgres_version ] }
   - { id: backup, run: backup.create, with: { series: pre-upgrade }, undo: none }
   - { id: verify, run: backup.verify, with: { archive: [ "${steps.backup.id}" ], level: full } }
 postconditions:

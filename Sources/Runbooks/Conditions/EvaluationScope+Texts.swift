@@ -80,7 +80,7 @@ extension EvaluationScope {
         }
         if elements.isEmpty { return "an empty list" }
         let chosen = deciding.isEmpty ? elements : deciding
-        let names = chosen.prefix(3).map { $0["name"]?.string ?? ValueText.actual($0, element) }
+        let names = chosen.prefix(3).map { ($0["name"] ?? $0["id"])?.string ?? ValueText.actual($0, element) }
         let more = chosen.count > 3 ? " and \(chosen.count - 3) more" : ""
         return deciding.isEmpty || deciding.count == elements.count
             ? "[\(names.joined(separator: ", "))\(more)]" : "a list with \(names.joined(separator: ", "))\(more)"

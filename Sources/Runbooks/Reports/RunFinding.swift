@@ -25,7 +25,9 @@ extension RunResult {
         let conditions = (preconditions + postconditions).filter { !$0.isPass && $0.level == "warn" }
             .map { RunFinding(id: $0.id, severity: "warning", message: $0.message, hint: $0.hint) }
         var seen: Set<RunFinding> = []
-        return (steps.flatMap(\.findings) + conditions).filter { seen.insert($0).inserted }
+        // A pause whose reason names this run is part of the procedure.
+        let observed = steps.flatMap(\.findings).filter { !($0.id == "not_paused" && $0.message.contains(runID)) }
+        return (observed + conditions).filter { seen.insert($0).inserted }
     }
 }
 

@@ -178,7 +178,10 @@ extension RunEngine {
                     ? JudgedEntry(id: "", level: "", status: "fail", message: "it did not stay true for \(stableFor)") : judged
             }
             let rest = since.map { needed - (now - $0) } ?? Int64.max
-            let pause = max(1, min(interval.duration.inMilliseconds, rest, end - now))
+            // A plan backs off, or it would simulate every poll of a wait that times out after hours.
+            let backoff: Int64 = order.isPlan && since == nil ? limit.duration.inMilliseconds - (end - now) : 0
+            let period: Int64 = max(interval.duration.inMilliseconds, backoff)
+            let pause = max(1, min(period, rest, end - now))
             try await halting { () async throws(RunHalt) in try await world.sleep(milliseconds: pause) }
         }
         await world.report(.status(.running))
