@@ -6,6 +6,7 @@ from Lab import expect, wait
 
 DATA = "/var/lib/postgresql/15/main"
 SPACE = "/var/lib/postgresql/space"
+STOP = f"systemctl stop pgbastion; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D {DATA} stop || true"
 PGBACKREST = f"""[global]
 repo1-path=/store/repo
 repo1-retention-full=2
@@ -92,7 +93,7 @@ def test_point_in_time_on_a_former_node(lab):
     archive_orders(node, 2)
     target = node.sql("SELECT clock_timestamp()").strip()
     archive_orders(node, 1)
-    node.run(f"systemctl stop pgbastion && mv {DATA} {DATA}.old")
+    node.run(f"{STOP}; mv {DATA} {DATA}.old")
     checksums = node.run(f"find {SPACE} -type f -exec sha256sum {{}} +")
     set_postgresql_key(node, f"bootstrap: {{method: pgbackrest, recovery_target: 'time={target}'}}")
     node.type("pgbastion node reset --bootstrap")
@@ -147,7 +148,7 @@ def test_bootstrap_method_in_a_recovered_cluster(lab):
     node = archiving_cluster(lab)
     lab.write(10)
     archive_orders(node, 2)
-    node.run(f"systemctl stop pgbastion && rm -r {DATA} {SPACE}")
+    node.run(f"{STOP}; rm -r {DATA} {SPACE}")
     node.type("pgbastion raft recover --apply")
     set_postgresql_key(node, "bootstrap: {method: pgbackrest}")
     node.run("systemctl start pgbastion")
@@ -168,7 +169,7 @@ def test_restored_member_becomes_a_replica(lab):
     expect("clone by pgbackrest complete" in node1.run("pgbastion node show node3"), "node3 was not cloned from the backup")
     archive_orders(node1, 2)
     lab.write(10)
-    node1.run("systemctl stop pgbastion")
+    node1.run(STOP)
     pgbackrest(node1, "--delta restore")
     node1.run("systemctl start pgbastion")
     lab.wait_healthy(nodes)
