@@ -50,7 +50,7 @@ def new_machine(lab, name="node1"):
 
 
 def archiving_cluster(lab):
-    """Has a full backup of the empty table, and a backup of the cluster state."""
+    """Has a full backup of the empty table."""
     node = new_machine(lab)
     lab.cluster(1)
     create_tablespace(node)
@@ -58,7 +58,6 @@ def archiving_cluster(lab):
     wait("the archive settings", 30, lambda: lab.follow("docs/backups-of-data.md", "The archive", on=node, part=slice(1)))
     lab.follow("docs/backups-of-data.md", "The archive", on=node, part=slice(1, 2))
     pgbackrest(node, "--type=full backup")
-    node.run("pgbastion backup --dir /store/state")
     return node
 
 
@@ -96,7 +95,7 @@ def test_point_in_time_on_a_former_node(lab):
     node.run(f"{STOP}; mv {DATA} {DATA}.old")
     checksums = node.run(f"find {SPACE} -type f -exec sha256sum {{}} +")
     set_postgresql_key(node, f"bootstrap: {{method: pgbackrest, recovery_target: 'time={target}'}}")
-    node.type("pgbastion node reset --bootstrap")
+    node.type("pgbastion node reset --bootstrap --override only_voter")
     node.run("systemctl start pgbastion")
     expect_recovered(lab, node, 2)
     node.run("sha256sum --check --quiet", stdin=checksums)
