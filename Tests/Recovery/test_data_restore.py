@@ -143,15 +143,15 @@ def test_archive_error_gap_and_power_cut(lab):
     expect_recovered(lab, node, 3)
 
 
-def test_bootstrap_method_in_a_recovered_cluster(lab):
+def test_bootstrap_method_after_a_state_restore(lab):
     node = archiving_cluster(lab)
     lab.write(10)
     archive_orders(node, 2)
     node.run(f"{STOP}; rm -r {DATA} {SPACE}")
-    node.type("pgbastion raft recover --apply")
+    node.type("pgbastion backup --offline && pgbastion restore latest --bootstrap --no-data")
     set_postgresql_key(node, "bootstrap: {method: pgbackrest}")
     node.run("systemctl start pgbastion")
-    wait("the acceptance", 60, lambda: node.type("pgbastion resume --accept-primary node1"))
+    node.type("pgbastion resume --accept-primary node1")
     expect_recovered(lab, node, 2)
     pgbackrest(node, "check")
 

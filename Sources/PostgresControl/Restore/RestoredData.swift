@@ -48,8 +48,8 @@ struct RestoredData: Sendable {
         guard request.allowsTarget || !settings.startsTimeline else {
             throw BastionError(
                 .preconditionFailed, "cannot recover to target \(settings.targetText): one member cannot go back in time alone",
-                hint: "to take the cluster back: stop pgbastion on all nodes, run `pgbastion raft recover --apply` here, start it, and run "
-                    + "`pgbastion resume --accept-primary \(input.nodeName)`; for a replica: `pgbastion node reinit \(input.nodeName)`")
+                hint: "to take the cluster back, stop pgbastion on all nodes and run `pgbastion backup --offline` and "
+                    + "`pgbastion restore latest --bootstrap` here; to make it a replica, run `pgbastion node reinit \(input.nodeName)`")
         }
         // SE1: even in the same directory these are other data, which may lack commits that this node acknowledged.
         try DataIdentity.drawn().write(input.dataIDFile)

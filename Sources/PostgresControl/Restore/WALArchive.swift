@@ -41,7 +41,7 @@ struct WALArchive: Sendable {
         if let reason = try DurableFiles.read(workDirectory + "/archive-error") {
             throw BastionError(
                 .io, "could not recover the backup: reading the WAL archive failed",
-                detail: reason.split(whereSeparator: \.isWhitespace).joined(separator: " "),
+                detail: Redactor().redact(text: reason).split(whereSeparator: \.isWhitespace).joined(separator: " "),
                 hint: "repair the archive or the access to it, or set a recovery target before this file; "
                     + "a custom restore_command must exit with status 1 for a missing file")
         }
