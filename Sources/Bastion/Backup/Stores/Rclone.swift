@@ -59,6 +59,8 @@ struct Rclone: Sendable {
             "RCLONE_SFTP_KNOWN_HOSTS_FILE": ssh + "known_hosts", "RCLONE_SFTP_KEY_FILE": key,
             // Uploads are read back, so the account needs no shell for checksums.
             "RCLONE_SFTP_DISABLE_HASHCHECK": "true", "RCLONE_SFTP_SHELL_TYPE": "none",
+            // Each is an SSH connection, and sshd drops connections at random beyond MaxStartups.
+            "RCLONE_CHECKERS": "1", "RCLONE_TRANSFERS": "2",
         ]
         return values.compactMapValues { $0 }
     }
@@ -115,7 +117,8 @@ struct Rclone: Sendable {
     private var hint: String {
         switch remote.service {
         case .s3: "check the bucket, ?endpoint= or ?region=, and this user's ~/.aws/credentials or AWS_* variables"
-        case .sftp(_, let host, _): "this user needs an SSH key without a passphrase, and all keys of `ssh-keyscan \(host)` in known_hosts"
+        case .sftp(_, let host, _):
+            "check space and permissions there, this user's SSH key, and that known_hosts has all keys of `ssh-keyscan \(host)`"
         case .configured(let name): "check the rclone remote \"\(name)\"; for an SSH host write USER@\(name):PATH, for a directory ./PATH"
         }
     }
