@@ -174,49 +174,8 @@ package struct BackupRepository: Sendable {
         try verifier.verify(try ArchiveFile(path: path(name)), sealed: try sidecar(of: name), level: level)
     }
 
-    /// The newest good archive of the cluster of that name (R4), first among `entries` that are not of a reserved series:
-    /// a safety backup made before a restore holds what the restore was to replace.
-    func newest(of clusterName: String, in entries: [Entry], until: ArchiveTime? = nil) -> Entry? {
-        newestFirst(of: clusterName, in: entries).first { entry in
-            until.map { limit in entry.manifest.map { $0.createdAt <= limit } ?? false } ?? true
-        }
-    }
-
-    private func newestFirst(of clusterName: String, in entries: [Entry]) -> [Entry] {
-        entries.filter { entry in
-            guard entry.status == .good, let manifest = entry.manifest else { return false }
-            return manifest.cluster.name == clusterName && !RetentionPolicy.reservedSeries.contains(manifest.series)
-        }.sorted { first, second in
-            guard let a = first.retained, let b = second.retained else { return false }
-            return b.isOlder(than: a)
-        }
-    }
-
-    /// Finds what an operator names: `latest`, `latest-verified`, `@TIME`, an id, a file name, or a path.
-    ///
-    /// - Returns: The path of the archive.
-    /// - Throws: `.notFound`; `.usage` for a time that is none.
-    package func resolve(_ word: String, clusterName: String) throws(BastionError) -> String {
-        if word.contains("/") {
-            return try ArchiveFile(path: word).path
-        }
-        let entries = try list()
-        if word == "latest-verified" {
-            for entry in newestFirst(of: clusterName, in: entries) {
-                if try verify(entry.name, level: .full).outcome == .passed { return path(entry.name) }
-            }
-        } else if word == "latest" {
-            if let entry = newest(of: clusterName, in: entries) { return path(entry.name) }
-        } else if word.hasPrefix("@") {
-            guard let time = TypedTime.milliseconds(String(word.dropFirst())).map({ ArchiveTime(seconds: $0 / 1_000) }) else {
-                throw BastionError(
-                    .usage, "\"\(word)\" is not a time", hint: "write it as @2026-02-17T02:00:00Z or as `date -Is` prints it")
-            }
-            if let entry = newest(of: clusterName, in: entries, until: time) { return path(entry.name) }
-        } else if let entry = entries.first(where: { $0.name == word || $0.manifest?.id == word }) {
-            return path(entry.name)
-        }
-        throw BastionError(.notFound, "there is no backup \"\(word)\" in \"\(directory)\"", hint: "`pgbastion backup list`")
+    func newest(of clusterName: String, in entries: [Entry]) -> Entry? {
+        entries.filter { ArchiveSelector.newest(until: nil).matches($0, clusterName: clusterName) }.min { $0.isNewer(than: $1) }
     }
 }
 

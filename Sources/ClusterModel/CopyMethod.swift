@@ -144,36 +144,12 @@ extension CopyMethod {
 
 extension CopyMethod {
     /// Values that look like secrets: everybody on the machine can read them while the program runs, and no log may have them.
-    package var secrets: [String] {
-        var found: [String] = []
-        for (index, argument) in command.enumerated().dropFirst() {
-            if let equals = argument.firstIndex(of: "="), CopyMethod.namesSecret(argument[..<equals]) {
-                found.append(String(argument[argument.index(after: equals)...]))
-            } else if command[index - 1].hasPrefix("-"), !command[index - 1].contains("="), CopyMethod.namesSecret(command[index - 1][...])
-            {
-                found.append(argument)
-            }
-            if let password = CopyMethod.password(inURL: argument) { found.append(password) }
-        }
-        return found.filter { !$0.isEmpty && !$0.hasPrefix("/") && !$0.hasPrefix("{") }
-    }
+    package var secrets: [String] { Redactor.secrets(inArguments: command) }
 
     /// `text` without the secrets of the arguments.
     package func hidingSecrets(_ text: String, by mark: String = "(hidden)") -> String {
         secrets.sorted { $0.utf8.count > $1.utf8.count }.reduce(text) { text, secret in
             text.split(separator: secret, omittingEmptySubsequences: false).joined(separator: mark)
         }
-    }
-
-    private static func namesSecret(_ name: Substring) -> Bool {
-        let name = name.lowercased()
-        return ["password", "passwd", "passphrase", "secret", "token", "credential", "key", "cipher-pass"].contains { name.contains($0) }
-    }
-
-    private static func password(inURL text: String) -> String? {
-        guard let scheme = text.firstRange(of: "://") else { return nil }
-        let authority = text[scheme.upperBound...].prefix { $0 != "/" && $0 != "?" }
-        guard let at = authority.lastIndex(of: "@"), let colon = authority[..<at].firstIndex(of: ":") else { return nil }
-        return String(authority[authority.index(after: colon)..<at])
     }
 }

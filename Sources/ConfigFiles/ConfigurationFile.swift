@@ -40,7 +40,7 @@ package enum ConfigurationFile {
         for position in ConfigurationRedaction.marks(in: root) {
             collector.error(
                 "a secret was left out of this file when it was backed up", at: position,
-                hint: "put the secret in the place of \(ConfigurationRedaction.mark)")
+                hint: "put the secret in the place of \(Redactor.mark)")
         }
         let configuration = ConfigurationReader(collector: collector, tokenFiles: tokenFiles).read(root)
         guard collector.errors.isEmpty, let configuration else { throw ConfigurationErrors(file, collector.errors) }

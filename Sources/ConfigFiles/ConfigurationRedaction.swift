@@ -2,8 +2,6 @@ import ClusterModel
 
 /// Applies `Redactor` to a YAML file, a configuration or a runbook, and preserves its layout.
 package enum ConfigurationRedaction {
-    package static let mark: String = Redactor.mark
-
     package struct Redacted: Sendable, Hashable {
         package var bytes: [UInt8]
         /// Keys that lost their value, or a part of it, in the order of the file: `api.auth_token`.
@@ -81,7 +79,7 @@ package enum ConfigurationRedaction {
     /// Where a value says that a secret was taken out.
     static func marks(in node: YAMLNode) -> [TextPosition] {
         switch node.content {
-        case .scalar(let text, _): text.contains(mark) ? [node.position] : []
+        case .scalar(let text, _): text.contains(Redactor.mark) ? [node.position] : []
         case .sequence(let elements): elements.flatMap(marks)
         case .mapping(let entries): entries.flatMap { marks(in: $0.value) }
         case .invalid: []
@@ -165,7 +163,7 @@ struct ConnectionSecrets {
     /// A value that is a secret as a whole.
     init(whole text: String) {
         secrets = [text]
-        cleaned = ConfigurationRedaction.mark
+        cleaned = Redactor.mark
     }
 
     /// A connection string; one that cannot be understood is a secret as a whole.
@@ -182,7 +180,7 @@ struct ConnectionSecrets {
         secrets = ranges.map { String(text[$0]) }.filter { !$0.isEmpty }
         // Also without quotes and escapes, as the server is given it.
         secrets += secrets.map { $0.filter { $0 != "'" && $0 != "\\" } }.filter { !$0.isEmpty }
-        for range in ranges.reversed() where !range.isEmpty { cleaned.replaceSubrange(range, with: ConfigurationRedaction.mark) }
+        for range in ranges.reversed() where !range.isEmpty { cleaned.replaceSubrange(range, with: Redactor.mark) }
     }
 
     private static func keywordSecrets(_ text: String) -> [Range<String.Index>] {

@@ -24,12 +24,12 @@ import Testing
         for entry in try repository.list() {
             #expect([.passed, .unsealed].contains(try repository.verify(entry.name, level: .full).outcome))
         }
-        let latest = try repository.resolve("latest", clusterName: "main")
-        #expect(try repository.list().contains { directory + "/" + $0.name == latest && $0.status == .good })
+        let latest = repository.newest(of: "main", in: try repository.list())?.name
+        #expect(try repository.list().contains { $0.name == latest && $0.status == .good })
         #expect(system("gzip -t '\(directory)/latest.tar.gz'") == 0)
         // The next run repairs what was left, and its archive is the newest.
         let new = try Fixture.create(repository, index: 3, at: later(30))
-        #expect(try repository.resolve("latest", clusterName: "main") == "\(directory)/\(new.name)")
+        #expect(repository.newest(of: "main", in: try repository.list())?.name == new.name)
         #expect(try repository.list().allSatisfy { $0.status == .good })
         #expect(try repository.list().contains { $0.name == old.name })
     }
@@ -121,23 +121,6 @@ import Testing
         #expect(try RepositoryFile.names(in: directory) == [".lock"])
     }
 
-    @Test func `archives are found by every kind of word`() throws {
-        let repository = Fixture.repository(directory)
-        let old = try Fixture.create(repository, index: 1)
-        let new = try Fixture.create(repository, index: 2, at: later(1))
-        func found(_ word: String) throws -> String { try repository.resolve(word, clusterName: "main") }
-        let (oldPath, newPath) = ("\(directory)/\(old.name)", "\(directory)/\(new.name)")
-        for word in ["latest", "latest-verified", new.name, new.manifest.id, newPath, "@\(later(5))"] {
-            #expect(try found(word) == newPath)
-        }
-        #expect(try found("@\(Fixture.time)") == oldPath)
-        for word in ["@2001-01-01T00:00:00Z", "nothing"] {
-            #expect(#expect(throws: BastionError.self) { try found(word) }?.code == .notFound)
-        }
-        try Fixture.overwrite(newPath, try Fixture.bytes())
-        for word in ["latest", "latest-verified"] { #expect(try found(word) == oldPath) }
-    }
-
     @Test func `prune leaves foreign files and pins, and puts damaged archives aside`() throws {
         let repository = Fixture.repository(directory)
         let names = try (1...5).map { try Fixture.create(repository, index: Int64($0), at: later(Int64($0) * 24)).name }
@@ -208,7 +191,7 @@ import Testing
             "\($0.name == whole.name ? "whole" : $0.name == new.name ? "new" : "broken") \($0.status)"
         }
         #expect(Set(states) == ["whole good", "new good", "broken unreadable"])
-        #expect(try repository.resolve("latest", clusterName: "main") == "\(directory)/\(new.name)")
+        #expect(repository.newest(of: "main", in: try repository.list())?.name == new.name)
     }
 
     @Test func `wherever an archive is damaged, it stays in the list, and is not taken for somebody else's file`() throws {

@@ -54,6 +54,8 @@ import Testing
             let error = await #expect(throws: BastionError.self) { try await lookup.open(word) }
             #expect(error?.code.exitStatus == Int32(status), "\(word)")
         }
+        truncate(path, 900)
+        for word in ["latest", "latest-verified"] { #expect(try await lookup.open(word).manifest == old) }
     }
 
     @Test func `with only the public key an archive is listed and checksummed, and the private key opens it`() async throws {

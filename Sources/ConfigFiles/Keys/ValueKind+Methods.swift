@@ -122,7 +122,7 @@ extension CopyMethod {
     /// As it would be written; what is known by its name, by that.
     fileprivate func shown(hidingSecrets: Bool) -> String {
         guard self != CopyMethod.preset(name), self != .nothingElse else { return name }
-        let words = (hidingSecrets ? command.map { self.hidingSecrets($0, by: ConfigurationRedaction.mark) } : command).map(
+        let words = (hidingSecrets ? command.map { self.hidingSecrets($0, by: Redactor.mark) } : command).map(
             CopyMethod.quoted
         ).joined(separator: ", ")
         var parts = ["name: \(CopyMethod.quoted(name))", "command: [\(words)]"]
