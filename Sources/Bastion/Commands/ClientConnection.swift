@@ -19,6 +19,7 @@ package enum ClientConnection {
         var authority = options.certificateAuthorityFile
         if endpoints.isEmpty {
             endpoints = localEndpoints(configuration)
+            if let configuration { StartupLock.wait(runDirectory: configuration.node.runDirectory) }
             // The node's own certificate, unless the operator gave it another one.
             if authority == nil, configuration?.api.tls == nil { authority = configuration?.ownCertificates.authorities }
         }

@@ -49,10 +49,11 @@ package enum DaemonEntry {
         let signals = DaemonSignals()
         // ST12: a daemon that learns that it was reverted starts over, as a new member.
         while true {
+            let startup = try StartupLock(runDirectory: configuration.node.runDirectory)
             let start = try await NodeStart(site: site, logs: logs)
             let daemon = try Daemon(
                 configuration: configuration, path: path, program: ownProgram(), start: start, signals: signals, logs: logs)
-            if let status = try await daemon.run() { return status }
+            if let status = try await daemon.run(releasing: startup) { return status }
         }
     }
 

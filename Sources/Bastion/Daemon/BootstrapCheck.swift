@@ -1,12 +1,15 @@
 import ClusterModel
 import ConfigFiles
 import FoundationEssentials
+import NodeCore
 import RaftIO
 import Synchronization
 
 /// K06, GD9: a node with an empty Raft directory founds no second cluster while a known member answers for one.
 struct BootstrapCheck {
     let configuration: NodeConfiguration
+    /// Sent with each probe.
+    var caller: MemberSummary?
 
     struct RunningMember: Sendable {
         var description: String
@@ -23,7 +26,8 @@ struct BootstrapCheck {
         let listening = TransportHandlers(
             hello: handlers.hello,
             admit: { hello, purpose in
-                if let cluster = hello.clusterID, purpose == .urgent {
+                let isListed = hello.caller?.peers.contains { $0.name == configuration.node.name } == true
+                if let cluster = isListed ? hello.caller?.clusterID : purpose == .urgent ? hello.clusterID : nil {
                     let text = "\(hello.nodeName) expects a member of cluster \(cluster.short) at this address"
                     found.withLock { $0 = RunningMember(description: text, expectsThisNode: true) }
                     arrived.raise()
@@ -85,11 +89,12 @@ struct BootstrapCheck {
         let name = configuration.node.name
         let member = MemberID(rawValue: .random(in: 1 ... .max))
         let daemon = DaemonIncarnation(rawValue: .random(in: 1 ... .max))
+        let properties = caller.map { [PeerHello.callerProperty: MembershipFiles.json(of: $0)] } ?? [:]
         return TransportHandlers(
             hello: {
                 PeerHello(
                     clusterID: nil, epoch: 0, memberID: member, nodeName: name, daemonIncarnation: daemon,
-                    featureLevel: FeatureLevel.supported, generation: 0, startID: 0, version: "")
+                    featureLevel: FeatureLevel.supported, generation: 0, startID: 0, version: "", properties: properties)
             }, admit: { _, _ in .accept }, onMessage: { _, _ in }, onRequest: { _, _ in [] })
     }
 }

@@ -19,7 +19,7 @@ extension Daemon {
     /// Runs until a signal or a fatal error.
     ///
     /// - Returns: The exit status of the process; nil if the Raft directory turned out to be an older copy (ST12).
-    func run() async throws(BastionError) -> Int32? {
+    func run(releasing startup: StartupLock) async throws(BastionError) -> Int32? {
         signals.listen()
         let renewals = certificates.changed
         try transport.start()
@@ -45,13 +45,17 @@ extension Daemon {
             await shutDown(observing, serving)
             throw error
         }
+        startup.release()
         effects.log(
             NodeEvent(.info, "daemon.started", "pgbastion \(BuildInformation.version) runs", ["node": configuration.node.name.rawValue]))
         let joins = start.joins && !start.rejoins
         let ready = Task { await self.announceReady(joins: joins) }
         let join = start.joins ? JoinRequest(configuration, rejoins: start.rejoins, watch: memberWatch) : nil
         let joining = Task { () -> Void in await join?.run(self.transport, self.driver, self.effects) }
-        let outcome = await signals.wait { self.reload() }
+        var outcome = await signals.wait { self.reload() }
+        if case .fatal(let error) = outcome, error.code == .removed, await memberWatch.hasLaterMemberID() {
+            outcome = .reverted(reason: "it has rejoined with another member ID since")
+        }
         ready.cancel()
         joining.cancel()
         keeping.cancel()

@@ -22,6 +22,7 @@ package final class EffectRouter: EffectPerformer {
     private let archives = Mutex<ArchiveDesk?>(nil)
     private let hooks = Mutex<HookDesk?>(nil)
     private let mayStop = Mutex<StopState>(StopState())
+    private let hasFailed = Atomic(false)
     private let cluster: Mutex<ClusterID?>
     /// The leader's last report as bytes: every member gets the same.
     private let encoded = Mutex<(term: UInt64, sequence: UInt64, bytes: [UInt8])?>(nil)
@@ -159,9 +160,15 @@ package final class EffectRouter: EffectPerformer {
         logs.write(level, event.message, event.fields.merging(["event": event.name]) { own, _ in own })
     }
 
-    func fatal(_ error: BastionError) { parts.withLock { $0 }?.signals.fail(error) }
+    func fatal(_ error: BastionError) { signalsForFailure()?.fail(error) }
 
-    func reverted(reason: String) { parts.withLock { $0 }?.signals.noteReverted(reason: reason) }
+    func reverted(reason: String) { signalsForFailure()?.noteReverted(reason: reason) }
+
+    /// Only once: after a revert the next daemon of this process shares the signals, and a second failure would end it.
+    private func signalsForFailure() -> DaemonSignals? {
+        guard let signals = parts.withLock({ $0 })?.signals else { return nil }
+        return hasFailed.exchange(true, ordering: .relaxed) ? nil : signals
+    }
 
     // MARK: Stopping
 

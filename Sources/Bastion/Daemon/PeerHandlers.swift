@@ -22,7 +22,8 @@ struct PeerHandlers: Sendable {
 
     private func admit(_ hello: PeerHello, _ purpose: PeerPurpose) -> PeerAdmission {
         if let reason = peers.reverts.evidenceOfRevert(in: hello) {
-            if peers.leaveRaft() { effects.reverted(reason: reason) }
+            peers.leaveRaft()
+            effects.reverted(reason: reason)
             return .reject(code: .unavailable, message: "this node's Raft directory is an older copy")
         }
         peers.noteAddress(of: hello)

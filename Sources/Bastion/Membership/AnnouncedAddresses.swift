@@ -8,12 +8,14 @@ import RaftIO
 /// last dial of that member went to the registered address and failed.
 struct AnnouncedAddresses: Sendable {
     private var hellos: [NodeName: PeerHello] = [:]
+    /// Daemons that have probed this node.
+    private var callers: [NodeName: PeerEndpoint] = [:]
     private var lastFailures: [MemberID: RaftIO.PeerAddress] = [:]
 
     /// Limit: several times as many as a cluster has members.
     private static let maximumNodes: Int = 64
 
-    var endpoints: [PeerEndpoint] { hellos.values.compactMap(\.endpoint) }
+    var endpoints: [PeerEndpoint] { hellos.values.compactMap(\.endpoint) + callers.values }
 
     func hello(of member: MemberID) -> PeerHello? { hellos.values.first { $0.memberID == member } }
 
@@ -27,6 +29,7 @@ struct AnnouncedAddresses: Sendable {
 
     /// - Returns: Whether the node announces another address than before.
     mutating func note(hello: PeerHello) -> Bool {
+        if let caller = hello.caller, callers.count < Self.maximumNodes { callers[caller.name] = caller.endpoint }
         guard let endpoint = hello.endpoint, hellos[hello.nodeName] != nil || hellos.count < Self.maximumNodes else { return false }
         return hellos.updateValue(hello, forKey: hello.nodeName)?.endpoint != endpoint
     }

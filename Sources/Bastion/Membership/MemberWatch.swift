@@ -17,9 +17,15 @@ final class MemberWatch: Sendable {
     private let peers: PeerDirectory
     private let recorder: MembershipRecorder
     private let log: @Sendable (NodeEvent) -> Void
-    /// The answers to the last survey; nil if none was needed or none has finished.
-    private let answers: Mutex<[MemberSummary]?> = Mutex(nil)
+    /// nil if none was needed or none has finished.
+    private let lastSurvey: Mutex<Survey?> = Mutex(nil)
     private let endOfWAL: Mutex<WALPosition?> = Mutex(nil)
+
+    private struct Survey: Sendable {
+        var answers: [MemberSummary]
+        /// Members that the Raft leader hears from were not probed.
+        var hadLeader: Bool
+    }
 
     private static let surveyInterval: Duration = .seconds(1)
     private static let idleInterval: Duration = .seconds(3)
@@ -38,12 +44,16 @@ final class MemberWatch: Sendable {
         if recorder.isReplaced(cluster: peers.clusterID) { peers.leaveRaft() }
     }
 
+    private var answers: [MemberSummary]? { lastSurvey.withLock { $0?.answers } }
+
     /// Where a node without Raft state can ask to be added.
-    var membersWithLeader: [PeerEndpoint] { (answers.withLock { $0 } ?? []).filter(\.hasLeader).map(\.endpoint) }
+    var membersWithLeader: [PeerEndpoint] { (answers ?? []).filter(\.hasLeader).map(\.endpoint) }
 
     func hints() async -> [RecoveryHint] {
-        guard let others = answers.withLock({ $0 }) else { return [] }
-        var advisor: QuorumAdvisor = QuorumAdvisor(status: await status(), others: others)
+        guard let survey = lastSurvey.withLock({ $0 }) else { return [] }
+        let status: MembershipStatus = await status()
+        guard status.summary.hasLeader || !survey.hadLeader else { return [] }
+        var advisor: QuorumAdvisor = QuorumAdvisor(status: status, others: survey.answers)
         advisor.bootstrapRefusal = start.bootstrapRefusal
         advisor.joinsAutomatically = start.joins
         return advisor.hints
@@ -52,13 +62,23 @@ final class MemberWatch: Sendable {
     /// D68: a restored cluster gets no primary while the original one runs.
     func requireParentStopped(assumingDead dead: [NodeName]) async throws(BastionError) {
         let status: MembershipStatus = await status()
-        guard status.awaitsPrimary else { return }
+        // A new survey waits for unreachable addresses, so it is made only if a member of the original cluster may be running.
+        guard status.awaitsPrimary, answers?.contains(where: { $0.clusterID == status.summary.parentID }) != false else { return }
         let others: [MemberSummary] = await survey(status: status).filter { !dead.contains($0.name) }
         guard let live = QuorumAdvisor(status: status, others: others).liveParent else { return }
         throw refusal(
             .preconditionFailed, "cluster_alive", "the original cluster is still running on node \"\(live.name)\"",
             detail: "a second primary would fork the data. Nothing was changed",
             hint: "stop pgbastion on the original members, or return this node to them as `pgbastion status` describes")
+    }
+
+    /// ST12: this member was removed, but the cluster has its name and address under another member ID.
+    func hasLaterMemberID() async -> Bool {
+        let status: MembershipStatus = await status()
+        let own: PeerEndpoint = status.summary.endpoint
+        return await survey(status: status).filter { $0.clusterID == status.summary.clusterID }.flatMap(\.peers).contains {
+            $0.name == own.name && $0.address == own.address && $0.memberID != own.memberID
+        }
     }
 
     /// Returns when its task is cancelled.
@@ -73,11 +93,12 @@ final class MemberWatch: Sendable {
             let status: MembershipStatus = await status()
             peers.publish(summary: status.summary)
             let moved: [PeerEndpoint] = status.isLeader ? peers.movedMembers : []
-            let needsSurvey: Bool = !status.areAllReachable || status.awaitsPrimary
-            let found: [MemberSummary]? = needsSurvey ? await survey(status: status) : nil
-            answers.withLock { $0 = found }
+            let needsSurvey: Bool = !status.summary.hasLeader || status.reachable != status.members + status.formerMembers
+            let next: ContinuousClock.Instant = .now + (needsSurvey || !status.isPrimaryServing ? Self.surveyInterval : Self.idleInterval)
+            let found: Survey? = needsSurvey ? Survey(answers: await survey(status: status), hadLeader: status.summary.hasLeader) : nil
+            lastSurvey.withLock { $0 = found }
             for member in moved { await register(moved: member, among: status.members) }
-            await peers.changed.wait(atMost: needsSurvey || !status.isPrimaryServing ? Self.surveyInterval : Self.idleInterval)
+            await peers.changed.wait(atMost: max(next - .now, .milliseconds(100)))
         }
     }
 
@@ -91,13 +112,14 @@ final class MemberWatch: Sendable {
     }
 
     private func survey(status: MembershipStatus) async -> [MemberSummary] {
-        let reported: [PeerEndpoint] = (answers.withLock { $0 } ?? []).flatMap { $0.peers + [$0.endpoint] }
+        let reported: [PeerEndpoint] = (answers ?? []).flatMap { $0.peers + [$0.endpoint] }
         let endpoints: [PeerEndpoint] = status.members + status.formerMembers + status.summary.peers + peers.announced.endpoints + reported
-        let addresses: [MemberProbe.Address] =
-            start.knownAddresses + endpoints.filter { $0.name != configuration.node.name }.map { .init(host: $0.host, port: $0.port) }
+        var addresses: Set<MemberProbe.Address> = Set(start.knownAddresses.map { .init(host: $0.host, port: $0.port) })
+        addresses.formUnion(endpoints.filter { $0.name != status.summary.name }.map { .init(host: $0.host, port: $0.port) })
+        addresses.subtract(status.reachable.map { .init(host: $0.host, port: $0.port) })
         // A replaced cluster must not elect a Raft leader while an unreachable address times out, so each answer counts at once.
-        let probe: MemberProbe = MemberProbe(configuration: configuration, limit: Self.probeTimeout)
-        let hellos: [PeerHello] = await probe.greet(Array(Set(addresses))) { [self] hello in
+        let probe: MemberProbe = MemberProbe(configuration: configuration, limit: Self.probeTimeout, caller: status.summary)
+        let hellos: [PeerHello] = await probe.greet(Array(addresses)) { [self] hello in
             peers.noteAddress(of: hello)
             guard let cluster = status.summary.clusterID, !status.isPrimaryServing,
                 hello.summary?.replacedClusters.contains(cluster) == true, peers.leaveRaft()
@@ -135,6 +157,10 @@ final class MemberWatch: Sendable {
 
 extension PeerHello {
     static let summaryProperty: String = "summary"
+    static let callerProperty: String = "caller"
+
+    /// The daemon that sends this probe. The probe itself has no cluster, so that every cluster answers it.
+    var caller: MemberSummary? { properties[Self.callerProperty].flatMap { MembershipFiles.decode(json: $0) } }
 
     /// nil for a command that only probes.
     var endpoint: PeerEndpoint? {

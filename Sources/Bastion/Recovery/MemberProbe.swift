@@ -1,5 +1,6 @@
 import ClusterModel
 import ConfigFiles
+import NodeCore
 import RaftIO
 
 /// Asks other nodes who they are, from a node whose daemon does not run.
@@ -36,6 +37,8 @@ package struct MemberProbe: Sendable {
     let configuration: NodeConfiguration
     /// Long: a member that runs on a busy machine must not be taken for one that is off.
     var limit = Duration.seconds(5)
+    /// Set by a running daemon, so that a node that has forgotten its cluster learns of it.
+    var caller: MemberSummary?
 
     /// All at once, in the order of `addresses`. Who does not answer is looked for a second time, by a plain connection: what
     /// follows from silence cannot be taken back, so it does not rest on one program's opinion.
@@ -54,7 +57,7 @@ package struct MemberProbe: Sendable {
     func greet(_ addresses: [Address], onHello: @escaping @Sendable (PeerHello) -> Void = { _ in }) async -> [Answer] {
         guard !addresses.isEmpty else { return [] }
         let transport: PeerTransport
-        do throws(BastionError) { transport = try BootstrapCheck(configuration: configuration).makeTransport() } catch {
+        do throws(BastionError) { transport = try BootstrapCheck(configuration: configuration, caller: caller).makeTransport() } catch {
             return addresses.map { Answer(address: $0, doubt: "it could not be asked: \(error.message)") }
         }
         let limit = limit

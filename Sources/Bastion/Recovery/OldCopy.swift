@@ -2,6 +2,7 @@ import BackupArchive
 import ClusterModel
 import ConfigFiles
 import FailoverCore
+import NodeCore
 import RaftCore
 import RaftIO
 import Telemetry
@@ -32,7 +33,7 @@ struct OldCopy: Sendable {
         let directory = try StoppedDirectory.open(site.directory)
         guard isOlder || directory.complete.membership.voters.count > 1 else { return nil }
         let answers = await MemberProbe(configuration: configuration).ask(site.otherMembers(in: directory.complete.state))
-        let ours = answers.filter { $0.belongs(to: cluster) }
+        let ours = answers.filter { $0.belongs(to: cluster) || $0.hello?.summary?.parentID == cluster }
         // Without a Raft leader the node waits, empty, and `status` says how to get a quorum.
         if let live = ours.first(where: { $0.hasLeader }) ?? (mayRecover && configuration.raft.bootstrap ? nil : ours.first) {
             guard isOlder else { return nil }

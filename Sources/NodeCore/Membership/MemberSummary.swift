@@ -37,7 +37,8 @@ package struct MembershipStatus: Sendable {
     /// Members of the cluster before a restore that have not joined again.
     package var formerMembers: [PeerEndpoint] = []
     package var isLeader: Bool = false
-    package var areAllReachable: Bool = false
+    /// The members that the Raft leader hears from; none without a Raft leader.
+    package var reachable: [PeerEndpoint] = []
     package var isPrimaryServing: Bool = false
     /// The cluster was restored, and no primary has been accepted.
     package var awaitsPrimary: Bool = false
@@ -59,7 +60,7 @@ package struct MembershipStatus: Sendable {
         voters = members.filter { node.raft.membership.voters.contains(ServerID(rawValue: $0.memberID.rawValue)) }
         formerMembers = node.state.sortedNodes.filter(\.isFormerMember).map(PeerEndpoint.init)
         isLeader = node.isReadyLeader
-        areAllReachable = summary.hasLeader && node.raft.membership.members.allSatisfy { node.contact(with: $0) == .answers }
+        if summary.hasLeader { reachable = members.filter { node.contact(with: ServerID(rawValue: $0.memberID.rawValue)) == .answers } }
         isPrimaryServing = node.state.primary.map(node.answers) ?? false
         awaitsPrimary = summary.hasLeader && node.state.barrier.map { $0.accepted == nil } ?? false
         if let parent = summary.parentID, node.state.barrier.map({ $0.accepted != nil }) ?? true { summary.replacedClusters = [parent] }
