@@ -105,6 +105,8 @@ def test_encrypted_s3_backups_need_the_private_key_only_to_be_opened(lab):
     vault.run(AWS + f"pgbastion backup drill '{address}' --identity key")
     node.run(AWS + "pgbastion backup -q --dir - >/store/stream")
     vault.run("set -o pipefail; age -d -i key /store/stream | tar -tz && pgbastion backup show - --identity key </store/stream")
+    node.write("/root/.aws/credentials", "[default]\naws_access_key_id = labuser\naws_secret_access_key = HUSH-dummy\n")
+    node.run("systemctl set-environment AWS_EC2_METADATA_DISABLED=true && systemctl start pgbastion-backup.service")
     output = fails(node, AWS + "AWS_SECRET_ACCESS_KEY=HUSH-wrong pgbastion backup", 7, "403")
     expect("HUSH" not in output, "the error contains the key")
     fails(node, AWS + f"pgbastion backup --dir '{url.replace('backups', 'typo')}'", 74, "NoSuchBucket")
@@ -115,7 +117,7 @@ def test_scheduled_backups_survive_an_election_and_fail_without_quorum(lab):
     rows = data(nodes[1], "pgbastion backup --all-nodes --label reason=test --retention 7d")["nodes"]
     for node, row in zip(nodes, rows, strict=True):
         shown = data(node, "pgbastion backup show latest")
-        expect((shown["id"], shown["source"]["node"], shown["labels"]) == (row["id"], node.name, {"reason": "test"}), f"{node.name}: {shown}")
+        expect((shown["id"], shown["source"]["node"], shown["labels"]) == (row["id"], node.name, {"reason": "test"}), str(shown))
     expect("made on node3" in nodes[0].run("pgbastion backup list"), "the node with the newest backup is not named")
     expect(nodes[0].run("/usr/local/bin/pgbastion-backup.sh -q") == "", "a quiet success prints something")
     leader = lab[data(nodes[0], "pgbastion raft status")["leader_id"]]

@@ -154,9 +154,9 @@ extension ScenarioTests.Backups {
             try hold(running.status == 3 && running.errors.contains("node_running"), "\(running)")
             for node in [nodes[1], nodes[2]] { sandbox.signal(SIGKILL, .daemon, node) }
             try await sandbox.wait("node2 and node3 are down", seconds: 20) {
-                ClientProgram.run("backup create --dir '\(directory)' --no-prune", on: nodes[0], of: sandbox).status == 5
+                ClientProgram.run("backup create --dir '\(directory)' --no-prune --leader-wait 0s", on: nodes[0], of: sandbox).status == 5
             }
-            let refused = ClientProgram.run("backup create --dir '\(directory)'", on: nodes[0], of: sandbox)
+            let refused = ClientProgram.run("backup create --leader-wait 1s --dir '\(directory)'", on: nodes[0], of: sandbox)
             try hold(refused.errors.contains("--stale"), refused.errors)
             let stale = try ClientProgram.json("backup create --stale --series stale --dir '\(directory)'", on: nodes[0], of: sandbox)
             try hold(try Shell.jq(".data.mode", stale) == "stale", stale)

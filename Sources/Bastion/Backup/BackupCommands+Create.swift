@@ -156,10 +156,13 @@ struct BackupRun {
             }
         }
         commands.passed(.pruned)
-        goodCount =
-            try await main.store?.list().count {
-                $0.status == .good && $0.manifest?.cluster.id == created.manifest.cluster.id && $0.manifest?.series == series
-            } ?? 1
+        goodCount = 1
+        do throws(BastionError) {
+            let good = try await main.store?.list().filter { $0.status == .good }.compactMap(\.manifest)
+            if let good { goodCount = good.count { $0.cluster.id == created.manifest.cluster.id && $0.series == series } }
+        } catch {
+            incomplete.append(error.oneLine)
+        }
         output.kept = goodCount
         await record(exitStatus: incomplete.isEmpty ? 0 : 7, &incomplete)
         output.durationSeconds = elapsed

@@ -34,7 +34,7 @@ extension NodeConfiguration {
 extension ValueKind where Value == [String] {
     /// Unlike other kinds, it does not quote a wrong value, which may contain credentials.
     fileprivate static var backupLocations: ValueKind {
-        let list = ValueKind.list(of: "an absolute path or an off-site location") { $0 }
+        let list = ValueKind.list(of: "an absolute path or an off-site location", .pattern("^(/|[^/]+:).*$")) { $0 }
         return ValueKind(expected: list.expected, form: list.form, isList: true) { reader in
             guard let values = list.read(reader) else { return nil }
             do throws(BastionError) {

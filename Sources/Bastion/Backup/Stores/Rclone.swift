@@ -19,6 +19,8 @@ struct Rclone: Sendable {
         var defaults = Self.limits
         var explicit: [String: String] = [:]
         defaults["RCLONE_CONFIG"] = configurationFile
+        // systemd sets no HOME for a service that runs as root, and ~/.aws is found through it.
+        defaults["HOME"] = Self.home
         let backend: String
         switch remote.service {
         case .configured(let name): backend = name
@@ -38,6 +40,8 @@ struct Rclone: Sendable {
         directory = "\(backend):\(remote.path)" + (remote.path.isEmpty || remote.path.hasSuffix("/") ? "" : "/")
     }
 
+    private static var home: String { getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) } ?? "/" }
+
     private static func s3Defaults(for remote: BackupLocation.Remote) -> [String: String] {
         let endpoint =
             remote.options["endpoint"]
@@ -53,7 +57,7 @@ struct Rclone: Sendable {
 
     /// OpenSSH's default files. Without a known-hosts file rclone would accept any host key.
     private static var sftpDefaults: [String: String] {
-        let ssh = (getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) } ?? "") + "/.ssh/"
+        let ssh = home + "/.ssh/"
         let key = ["id_ed25519", "id_ecdsa", "id_rsa"].map { ssh + $0 }.first { (path: String) in access(path, R_OK) == 0 }
         let values: [String: String?] = [
             "RCLONE_SFTP_KNOWN_HOSTS_FILE": ssh + "known_hosts", "RCLONE_SFTP_KEY_FILE": key,
