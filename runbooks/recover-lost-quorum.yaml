@@ -73,7 +73,9 @@ steps:
           instructions: >-
             On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
             configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
-          simulate: [ { path: "local.members[name=${node.name}].reachable", set: true } ]
+          simulate:
+            - { path: "local.members[name=${node.name}].reachable", set: true }
+            - { path: "nodes[name=${node.name}].healthy", set: true }
           sandbox:
             - { run: sandbox.stop, with: { node: "${node.name}" } }
             - { run: sandbox.wipe, with: { node: "${node.name}" } }

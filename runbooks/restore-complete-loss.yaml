@@ -5,7 +5,7 @@ metadata:
   title: Rebuild the cluster from a backup when every node has lost its consensus data
   guide: [ "#raft-state-backup-and-restore", "#restore-procedures", "#scenario-2-complete-cluster-loss-restore-from-backup", "#disaster-recovery" ]
   description: >-
-    Restores the cluster state on this node, and the PostgreSQL data if the data directory is empty. The other nodes join it, then
+    Restores the cluster state on this node, and with restore_data the PostgreSQL data too. The other nodes join it, then
     the one with the newest data is promoted.
   risk: destructive
   scope: offline
@@ -13,6 +13,7 @@ metadata:
 parameters:
   - { name: backup, type: backup, default: latest, prompt: Archive to restore }
   - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
+  - { name: restore_data, type: boolean, default: false, prompt: No node has PostgreSQL data; restore it from its backup }
 vars:
   here: "${state.local.node}"
 timeout: 2d
@@ -30,10 +31,10 @@ preconditions:
   - id: same-database
     that:
       any:
-        - { path: local.postgres, exists: false }
+        - all: [ { path: local.postgres, exists: false }, { value: "${params.restore_data}", equals: true } ]
         - { check: system_id.matches, with: { archive: "${params.backup}" } }
     recheck: false
-    hint: "This PostgreSQL belongs to another cluster: restore on the right machine, or take the right archive."
+    hint: "Run this on a node that has this cluster's data. If no node has any, add `-p restore_data=true`."
 steps:
   - { id: verify, run: backup.verify, with: { archive: [ "${params.backup}" ], level: full } }
   - id: approve
@@ -82,7 +83,9 @@ steps:
           instructions: >-
             On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
             configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
-          simulate: [ { path: "local.members[name=${node.name}].reachable", set: true } ]
+          simulate:
+            - { path: "local.members[name=${node.name}].reachable", set: true }
+            - { path: "nodes[name=${node.name}].healthy", set: true }
           sandbox:
             - { run: sandbox.stop, with: { node: "${node.name}" } }
             - { run: sandbox.wipe, with: { node: "${node.name}" } }

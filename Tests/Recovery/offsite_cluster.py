@@ -40,7 +40,8 @@ def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
 def enable_archiving(node):
     node.run("pgbastion wait primary --timeout 2m")
     node.run("pgbackrest --stanza=main stanza-create", user="postgres")
-    node.type("pgbastion pgconfig set archive_mode=on 'archive_command=pgbackrest --stanza=main archive-push %p' --override pgconfig.allowed")
+    settings = "archive_mode=on 'archive_command=pgbackrest --stanza=main archive-push %p'"
+    node.type(f"pgbastion pgconfig set {settings} --override pgconfig.allowed")
     wait("the setting is written", 60, lambda: node.sql("SELECT count(*) > 0 FROM pg_file_settings WHERE name = 'archive_mode'") == "t")
     node.run(f"pgbastion node restart {node.name} --yes && pgbastion wait primary")
 

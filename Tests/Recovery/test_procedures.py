@@ -4,7 +4,7 @@ import re
 import time
 
 from Lab import expect, wait
-from offsite_cluster import CONFIGURATION, PAGE, archive_wal, archiving_cluster
+from offsite_cluster import CONFIGURATION, PAGE, archive_wal, archiving_cluster, destroy
 
 
 def follow_runbook(lab, machine, arguments):
@@ -146,6 +146,15 @@ def test_runbook_restore_complete_loss(lab):
     lab.follow(PAGE, "The cluster state is lost", part=slice(1))
     follow_runbook(lab, nodes[0], "restore-complete-loss -p nodes=node1,node2,node3")
     lab.wait_healthy(nodes)
+
+
+def test_runbook_on_a_bare_machine(lab):
+    archiving_cluster(lab, 1)
+    lab.write(10)
+    destroy(lab)
+    node = lab.machine("node1")
+    follow_runbook(lab, node, "restore-complete-loss -p backup=/store/state -p nodes=node1 -p restore_data=true")
+    lab.wait_healthy([node])
 
 
 def test_runbook_restore_point_in_time(lab):

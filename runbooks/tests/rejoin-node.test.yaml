@@ -33,6 +33,13 @@ cases:
     params: { node: node3, address: "10.0.1.3" }
     answers: { approve: node3, reset: done }
     expect: { status: failed, exit: 3, failed_check: node-lost, steps: [] }
+  - name: the member cannot be removed, so no reset is asked for
+    state: builtin:healthy-3
+    patch: [ { path: "nodes[name=node3].healthy", set: false } ]
+    params: { node: node3, address: "10.0.1.3" }
+    answers: { approve: node3 }
+    faults: [ { step: remove, error: failed } ]
+    expect: { status: failed, failed_step: remove }
   - name: the node is not taken back; its data stays aside
     state: builtin:healthy-3
     patch:

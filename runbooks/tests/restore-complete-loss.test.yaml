@@ -36,6 +36,17 @@ cases:
     params: { nodes: [ node1, node2, node3 ] }
     answers: { approve: node1, start: done, reset: done }
     expect: { status: failed, exit: 3, failed_check: same-database, steps: [] }
+  - name: a node without data is refused, since another one may have newer data than the backup
+    state: fixtures/complete-loss.json
+    patch: [ { path: local.postgres, set: null } ]
+    params: { nodes: [ node1, node2, node3 ] }
+    expect: { status: failed, failed_check: same-database, steps: [] }
+  - name: the data is restored on request
+    state: fixtures/complete-loss.json
+    patch: [ { path: local.postgres, set: null } ]
+    params: { nodes: [ node1, node2, node3 ], restore_data: true }
+    answers: { approve: node1, start: done, reset: done }
+    expect: { status: succeeded, executed_once: [ restore, accept ] }
   - name: the restore fails and nothing is changed
     state: fixtures/complete-loss.json
     params: { nodes: [ node1, node2, node3 ] }

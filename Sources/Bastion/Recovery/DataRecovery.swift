@@ -38,6 +38,8 @@ struct DataRecovery: Sendable {
             if input.selectsData { throw BastionError(.usage, "--no-data excludes --method, --data-backup and the --target options") }
             return nil
         }
+        // Recovery starts a new timeline, from which a standby cluster could not follow its upstream.
+        guard !state.isStandby || input.selectsData else { return nil }
         let configuration = node.site.configuration
         if let directory = configuration.postgresql?.dataDirectory, DataRestore.hasData(directory) {
             guard input.selectsPoint else { return nil }

@@ -74,6 +74,7 @@ package struct RestoreBootstrap: Sendable {
         try site.requireRoom(for: Int(source.manifest.files.first?.size ?? 0) * 2 + (32 << 20))
         let time = try site.stamp()
         let isRebuilt = node.isBare || data != nil
+        let hasData = configuration.postgresql?.dataDirectory.map(DataRestore.hasData) ?? false
         let runbooks = isRebuilt ? source.files.runbooks(besideConfiguration: site.configurationPath) : []
         let kept = runbooks.filter { $0.exists && TextFiles.read($0.path) != $0.text }
         let others = source.state.memberNodes.filter { $0.name != site.node && input.voters?.contains($0.name.rawValue) ?? true }
@@ -83,7 +84,7 @@ package struct RestoreBootstrap: Sendable {
             configurationNotes: configurationNotes() + kept.map { "kept, although it differs from the backup: \($0.path)" }, data: data,
             toolFiles: isRebuilt ? source.files.pgBackRestFiles.filter { !$0.exists } : [],
             siteFiles: runbooks.filter { !$0.exists } + node.files,
-            next: isRebuilt
+            next: isRebuilt && !hasData
                 ? RecoveryText.nextAfterRebuild(site, input: input)
                 : RecoveryText.next(
                     node: site.node, claimed: source.state.primary?.node, others: others, ownPort: configuration.raft.bindPort.number))

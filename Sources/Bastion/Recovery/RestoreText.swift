@@ -8,6 +8,9 @@ import RaftIO
 
 /// What `restore` and `node reset` print, and their JSON.
 enum RestoreText {
+    private static let survivorNote: String =
+        "commits that were not archived are lost; if another node still has its data directory, restore on that node instead"
+
     static func plan(_ plan: RestoreBootstrap.Plan, _ site: RecoverySite) -> String {
         let manifest = plan.source.manifest
         let state = plan.source.state
@@ -28,6 +31,7 @@ enum RestoreText {
             row("postgres", postgres(plan, site)),
         ]
         lines.append(row("moves", plan.movesTo.map { "\(site.directory) -> \($0)" } ?? "nothing: \(site.directory) does not exist"))
+        if plan.data?.plan.target == .latest { lines.append(row("note", survivorNote)) }
         lines += plan.createdFiles.map { row("creates", $0) }
         lines += plan.missingSecrets.map { row("secret", "supply again: \($0)") }
         lines += plan.configurationNotes.map { row("config", $0) }
@@ -68,9 +72,10 @@ enum RestoreText {
 
     /// What a restore did besides replacing the Raft directory, and what it leaves to the operator.
     static func notes(_ plan: RestoreBootstrap.Plan, _ outcome: RestoreBootstrap.Outcome, _ site: RecoverySite) -> [String] {
-        var lines = (plan.toolFiles + plan.siteFiles).map { "created \($0.path)" }
+        var lines = plan.createdFiles.map { "created \($0)" }
         if let point = outcome.recovered {
             lines.append("data: \(point.summary)")
+            if plan.data?.plan.target == .latest { lines.append(survivorNote) }
         } else if let directory = site.configuration.postgresql?.dataDirectory, PostgresIdentity.systemIdentifier(directory) == nil {
             lines.append("data: not restored; fill \(directory) before you accept this node as the primary")
         }
