@@ -93,7 +93,7 @@ struct ArchiveRecovery: Sendable {
     private func replayAll(_ server: RecoveryServer, _ segments: inout Set<UInt64>) async throws(BastionError) -> RecoveryServer.End {
         var end = try await replayAsStandby(server, &segments)
         for _ in 0..<ArchiveRecovery.maximumRuns {
-            guard let gap = try await server.archive.findGap() else { break }
+            guard let gap = try await server.archive.findGap(followsLatest: settings.timeline == "latest") else { break }
             let next = try await replayAsStandby(server, &segments)
             guard next.lsn == end.lsn else {
                 end = next
@@ -147,9 +147,10 @@ struct ArchiveRecovery: Sendable {
                 return end
             }
         }
-        if let gap = try await server.archive.findGap() {
+        if let gap = try await server.archive.findGap(followsLatest: settings.timeline == "latest") {
             error.hint = "the WAL archive has a gap: \(gap); put the segment back, or choose an earlier target"
         }
+        if directory == input.dataDirectory { error.hint?.append("; for an earlier target, restore the backup again") }
         throw error
     }
 

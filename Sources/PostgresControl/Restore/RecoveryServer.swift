@@ -50,7 +50,7 @@ struct RecoveryServer: Sendable {
         let hasLogicalSlots = try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true }
         let command = PostmasterCommand(
             input: input, layout: ConfigurationLayout(input, major: 0), control: control, hasLogicalSlots: hasLogicalSlots)
-        let fixed = [
+        var fixed = [
             "restore_command=\(archive.command)", "hot_standby=\(promotes ? "off" : "on")", "recovery_target_action=promote",
             "recovery_min_apply_delay=0", "recovery_end_command=", "archive_cleanup_command=", "wal_retrieve_retry_interval=3s",
             "primary_conninfo=", "primary_slot_name=", "synchronous_standby_names=", "archive_mode=off", "ssl=off",
@@ -58,6 +58,8 @@ struct RecoveryServer: Sendable {
             "max_logical_replication_workers=0", "autovacuum=off", "default_transaction_read_only=on",
             "logging_collector=off", "log_destination=stderr", "log_min_messages=warning", "lc_messages=C", "log_line_prefix=",
         ]
+        // Reading ahead would fail on a damaged segment behind the target.
+        if promotes, DataDirectory.version(input.dataDirectory)?.hasRecoveryPrefetch == true { fixed.append("recovery_prefetch=off") }
         return command.arguments + (fixed + settings.commandLine.map { "\($0.name)=\($0.value)" }).flatMap { ["-c", $0] }
     }
 

@@ -49,7 +49,8 @@ extension RecoverySettings {
         var entries = [configFile, autoFile].flatMap { OperatorSettings.entries(of: RecoverySettings.names, in: $0) }
         let command = entries.last { $0.name == "restore_command" && !$0.value.isEmpty }
         let signal = try DurableFiles.read(directory + "/recovery.signal")
-        guard signal.map({ $0 != RecoverySettings.ownSignal }) ?? DurableFiles.exists(directory + "/standby.signal") else {
+        let isStandby = DurableFiles.exists(directory + "/standby.signal")
+        guard signal.map({ $0 != RecoverySettings.ownSignal }) ?? isStandby else {
             // Without a signal file PostgreSQL ignores recovery settings: they are left over from an earlier restore.
             self.init(restoreCommand: fallbackCommand ?? command?.value)
             return
@@ -64,7 +65,7 @@ extension RecoverySettings {
         self.init(
             restoreCommand: command?.value ?? fallbackCommand, target: target.map { ($0.name, $0.value) },
             timeline: values["recovery_target_timeline"] ?? "latest", inclusive: values["recovery_target_inclusive"] ?? "on")
-        guard restoreCommand != nil || signal == nil else {
+        guard restoreCommand != nil || isStandby else {
             throw BastionError(
                 .invalidConfiguration, "cannot recover \"\(directory)\": it has recovery.signal, but no restore_command",
                 hint: "set restore_command in \"\(autoFile)\", or remove recovery.signal to use only the WAL in pg_wal")

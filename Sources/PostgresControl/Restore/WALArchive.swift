@@ -42,7 +42,7 @@ struct WALArchive: Sendable {
             throw BastionError(
                 .io, "could not recover the backup: reading the WAL archive failed",
                 detail: Redactor().redact(text: reason).split(whereSeparator: \.isWhitespace).joined(separator: " "),
-                hint: "repair the archive or the access to it, or set a recovery target before this file; "
+                hint: "repair the archive or the access to it, or move a damaged file out of it; "
                     + "a custom restore_command must exit with status 1 for a missing file")
         }
         guard let location = try DurableFiles.read(workDirectory + "/tablespace-error")?.trimmedLine else { return }
@@ -70,10 +70,11 @@ struct WALArchive: Sendable {
     }
 
     /// Describes the gap at which the last run of the recovery server stopped; nil if no later WAL is found.
-    func findGap() async throws(BastionError) -> String? {
+    func findGap(followsLatest: Bool) async throws(BastionError) -> String? {
         let requests = try requests()
         guard let last = requests.map(\.segment.number).max() else { return nil }
-        let (timeline, history) = try followedTimeline(atLeast: requests.map(\.segment.timeline).max() ?? TimelineID(1))
+        let requested = requests.map(\.segment.timeline).max() ?? TimelineID(1)
+        let (timeline, history) = followsLatest ? try followedTimeline(atLeast: requested) : (requested, [])
         func name(_ number: UInt64) -> String {
             let owner = history.first { number < $0.switchPoint.rawValue / script.segmentBytes }?.timeline ?? timeline
             return WALSegment(timeline: owner, number: number).name(segmentBytes: script.segmentBytes)
