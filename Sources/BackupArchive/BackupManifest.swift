@@ -151,14 +151,8 @@ package struct BackupManifest: Codable, Sendable, Hashable {
         package var redacted: [Redacted]
         package init(redacted: [Redacted]) { self.redacted = redacted }
 
-        /// Keys of the configuration file whose value contains `Redactor.mark`.
-        package var configurationKeys: [String] {
-            redacted.map(\.path).filter { path in !Redacted.Kind.allCases.contains { path.hasPrefix($0.rawValue) } }
-        }
         /// Managed PostgreSQL settings with their redacted text. They are absent from the archived state, so no restore applies them.
         package var settings: [String: String] { entries(of: .setting) }
-        /// Site runbooks that contain `Redactor.mark`.
-        package var runbooks: [String] { entries(of: .runbook).keys.sorted() }
 
         package func entries(of kind: Redacted.Kind) -> [String: String] {
             redacted.filter { $0.path.hasPrefix(kind.rawValue) }.reduce(into: [:]) {
@@ -175,7 +169,7 @@ package struct BackupManifest: Codable, Sendable, Hashable {
         @Nullable package private(set) var fingerprint: String?
 
         /// The prefix of a path that is not a configuration key.
-        package enum Kind: String, CaseIterable {
+        package enum Kind: String {
             case setting = "pgconfig."
             case runbook = "runbooks."
             case omittedFile = "omitted."

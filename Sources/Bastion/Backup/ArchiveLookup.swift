@@ -13,8 +13,6 @@ struct VerifiedArchive: Sendable {
     let sha256: String
     /// Whether it has a checksum file.
     let isSealed: Bool
-    /// From the verification.
-    let findings: [String]
     /// From the search: locations that could not be read, damaged copies.
     let warnings: [String]
     /// A newer good archive of the same cluster and series.
@@ -64,7 +62,7 @@ struct ArchiveLookup: Sendable {
                 }
                 return VerifiedArchive(
                     file: checked.file, manifest: manifest, sha256: sha256, isSealed: checked.report.outcome != .unsealed,
-                    findings: checked.report.findings, warnings: found.warnings,
+                    warnings: found.warnings,
                     newerID: copy.newerID ?? Self.newerID(than: manifest, among: localEntries), location: copy.address)
             } catch {
                 firstFailure = firstFailure ?? error
