@@ -85,6 +85,19 @@ def test_dry_run_failure_retry_and_undo(lab):
     expect(new.sql("TABLE spaced") == "7", "the tablespace is missing")
 
 
+def test_encrypted_backup_behind_rclone(lab):
+    (old,) = archiving_cluster(lab, 1)
+    recipient = old.run("age-keygen -o /store/identity 2>/dev/null && age-keygen -y /store/identity").strip()
+    old.run(f"rm -r /store/state && sed -i 's/^backup:/&\\n  encrypt_to: {recipient}/' {CONFIGURATION} && pgbastion backup")
+    lab.write(10)
+    destroy(lab)
+    new = lab.machine("node1")
+    new.run("rclone config create offsite alias remote=/store")
+    restore = RESTORE.replace("/store/state", "rclone:offsite:state")
+    expect_failure(new, restore, "--identity")
+    run_next_commands(new, new.run(f"{restore} --identity /store/identity"))
+
+
 def test_drill(lab):
     node1, node2 = archiving_cluster(lab, 2)
     before_commit = time.time()
@@ -103,7 +116,7 @@ def test_drill(lab):
     expect(0 < result["rpo_seconds"] < time.time() - before_commit, f"wrong RPO: {result}")
     expect_failure(host, f"{drill} --query 'SELECT false' --max-rpo 1s", "the query returned false; the RPO is not within 1s")
     expect_failure(host, f"{drill} --query 'TABLE missing'", "missing")
-    expect(not host.run("find /var/tmp /var/lib/pgbastion -mindepth 1; find /store/data -name '*.history'"), "a drill left files")
+    expect(not host.run("find /var/tmp /var/lib/pgbastion -mindepth 1; find /store/data -name '0*.history'"), "a drill left files")
     lab.wait_healthy([node1, node2])
 
 

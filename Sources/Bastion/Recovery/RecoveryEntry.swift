@@ -20,7 +20,8 @@ package struct RecoveryEntry: Sendable {
 
     package func planRestore(_ options: RestoreInput) async throws(BastionError) -> OperationRehearsal {
         let bootstrap = try await RestoreBootstrap(configurationPath: configurationPath, input: options)
-        let (site, plan) = (bootstrap.site, try await bootstrap.plan())
+        let site = bootstrap.site
+        let plan = try await bootstrap.plan()
         // The warnings are lines of the text.
         let result = OperationResult(
             text: RestoreText.plan(plan, site), data: RestoreText.data(plan, site), exitStatus: plan.warnings.isEmpty ? 0 : 2)
@@ -31,7 +32,8 @@ package struct RecoveryEntry: Sendable {
         _ options: RestoreInput, note: @escaping @Sendable (String) -> Void = { _ in }
     ) async throws(BastionError) -> OperationResult {
         let bootstrap = try await RestoreBootstrap(configurationPath: configurationPath, input: options)
-        let (site, plan) = (bootstrap.site, try await bootstrap.plan())
+        let site = bootstrap.site
+        let plan = try await bootstrap.plan()
         let outcome = try await bootstrap.carryOut(plan, note: note)
         return OperationResult(
             text: RestoreText.outcome(outcome, "restored from \(plan.source.manifest.id)", site, RestoreText.notes(plan, outcome, site)),
