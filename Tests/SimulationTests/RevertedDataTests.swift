@@ -1,8 +1,9 @@
 import ClusterModel
 import FailoverCore
 import NodeCore
-import SimulationKit
 import Testing
+
+@testable import SimulationKit
 
 /// SE12: the primary's data volume comes back as an older snapshot after a power cut.
 @Suite struct RevertedDataTests {
@@ -52,6 +53,18 @@ import Testing
         outage.complete.boot()
         outage.expectHealthy()
         #expect(outage.sim.primary?.name == outage.complete.name)
+    }
+
+    @Test(arguments: 1...3) func `commits stay synchronous while a node without Raft state rejoins`(seed: Int) throws {
+        let sim = Simulation(SimPlan(seed: UInt64(seed), nodes: 3))
+        try #require(sim.bringUp())
+        sim.run(for: seconds(15))
+        let wiped = sim.machines[(try #require(sim.primary).index + 1) % 3]
+        wiped.crash()
+        wiped.resetMember()
+        wiped.boot()
+        #expect(!sim.run(atMost: seconds(20)) { sim.checks.newestState.synchronous.mode == .off })
+        #expect(sim.checks.newestState.nodes[wiped.name]?.memberID == wiped.memberID)
     }
 
     @Test func `the hinted failover promotes the reverted data and records an unknown loss`() throws {

@@ -37,7 +37,12 @@ package enum SynchronousPolicy {
     /// `quorum` once two replicas are ready, unless the operator said otherwise; once on, it stays on and degrades.
     private static func wantedMode(state: ClusterState, streaming: Set<NodeName>) -> SynchronousMode {
         if let configured = state.synchronous.configured { return configured }
-        if state.synchronous.mode != .off { return state.dataNodes.count >= 3 ? state.synchronous.mode : .off }
+        if state.synchronous.mode != .off {
+            guard state.dataNodes.count < 3 else { return state.synchronous.mode }
+            // A node that rejoins is removed first (RA10). That is no decision to run with fewer nodes.
+            let isReplacingNode = state.decisions.last { $0.kind == "node.removed" }?.rules.contains("RA10") == true
+            return isReplacingNode ? state.synchronous.mode : .off
+        }
         return streaming.count >= 2 ? .quorum : .off
     }
 
