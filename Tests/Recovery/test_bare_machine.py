@@ -93,7 +93,7 @@ def test_encrypted_backup_behind_rclone(lab):
     destroy(lab)
     new = lab.machine("node1")
     new.run("rclone config create offsite alias remote=/store")
-    restore = RESTORE.replace("/store/state", "rclone:offsite:state")
+    restore = RESTORE.replace("/store/state", "offsite:state")
     expect_failure(new, restore, "--identity")
     run_next_commands(new, new.run(f"{restore} --identity /store/identity"))
 
