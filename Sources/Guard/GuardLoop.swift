@@ -291,7 +291,13 @@ final class GuardLoop {
         if core.clusterID == clusterID { return nil }
         // D68: under a lease of the former cluster it listens, when nobody else is there: a restored cluster may accept what
         // runs here.
-        if core.claimedBy == clusterID, connection == nil { return nil }
+        if core.claimedBy == clusterID, connection == nil {
+            // Without a server there is nothing to accept, and the lease of a single node would never expire.
+            if core.status.state == .armed, core.status.postmasterPID == nil, core.status.stranger == nil, let token = core.status.token {
+                feed(.order(.fence(token: token, reason: "D68: the node now belongs to another cluster")))
+            }
+            return nil
+        }
         if let own = core.clusterID { feed(.cluster(own)) }
         return "the guard holds a lease of another cluster"
     }
