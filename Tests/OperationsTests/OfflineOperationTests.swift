@@ -20,7 +20,9 @@ import Testing
         #expect(fields(RecoverInput.self) == parameters(RecoveryOperations.raftRecover))
         #expect(fields(ResetInput.self) == parameters(RecoveryOperations.nodeReset))
         #expect(fields(ConfigInitInput.self) == parameters(RecoveryOperations.configInit))
-        #expect(fields(BackupInput.self) == Set(BackupOperations.definitions.flatMap { $0.parameters.map(\.name) }))
+        #expect(
+            fields(BackupInput.self).union(fields(BackupDrillInput.self))
+                == Set(BackupOperations.definitions.flatMap { $0.parameters.map(\.name) }))
     }
 
     @Test func `a step takes what the command takes, and what runbooks of version 1 have`() {
