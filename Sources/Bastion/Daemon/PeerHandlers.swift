@@ -121,7 +121,20 @@ struct SecretsClient: Sendable {
     let transport: PeerTransport
     let member: MemberID
 
+    /// If every node has lost the passwords, a new primary generates them just after it begins to serve. A replica that started
+    /// before that could never log in, so it waits. Limit: a minute, and only while that primary serves.
     func fetch(fromPrimaryOnly: Bool) async -> PostgresSecrets? {
+        let own = member
+        let deadline = ContinuousClock.now + .seconds(60)
+        while true {
+            if let secrets = await askOnce(fromPrimaryOnly: fromPrimaryOnly) { return secrets }
+            let primary = await driver.look { $0.state.primary }
+            guard !fromPrimaryOnly, primary?.phase == .serving, primary?.memberID != own, ContinuousClock.now < deadline else { return nil }
+            do { try await Task.sleep(for: .milliseconds(250)) } catch { return nil }
+        }
+    }
+
+    private func askOnce(fromPrimaryOnly: Bool) async -> PostgresSecrets? {
         let own = member
         let members = await driver.look { node in
             let first = node.state.primary?.memberID
