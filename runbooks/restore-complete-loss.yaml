@@ -48,7 +48,7 @@ steps:
     on_failure: rollback
   - id: start
     manual:
-      instructions: "On ${vars.here}: `systemctl enable --now pgbastion`."
+      instructions: "On ${vars.here}: `systemctl start pgbastion`, `systemctl enable pgbastion`."
       done_when: { path: raft.leader, equals: "${vars.here}" }
       timeout: 30m
       simulate:
