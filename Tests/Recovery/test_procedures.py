@@ -7,21 +7,34 @@ from Lab import expect, wait
 from offsite_cluster import CONFIGURATION, PAGE, archive_wal, archiving_cluster, destroy
 
 
-def follow_runbook(lab, machine, arguments):
-    """Runs a runbook, answers "later" at each manual step, types the commands that it prints, and resumes it."""
-    command = f"pgbastion runbook run {arguments}"
-    for _ in range(10):
-        output = machine.type(command, check=False, answers={r"later\] $": "later"})
-        if output.status == 0:
+def follow_runbook(lab, machine, arguments, confirm):
+    """Runs a runbook in the background, types its instructions on a second terminal, and resumes it as it says."""
+    options = "--yes" + "".join(f" --confirm {word}" for word in ("main", *confirm))
+    command, followed = f"pgbastion runbook run {arguments}", set()
+
+    def news():
+        output = machine.read("/root/run.log")
+        instructions = [found for found in re.findall(r"On (node\d): (`.*)\n", output) if found not in followed]
+        return (output, instructions) if instructions or "run exited with" in output else None
+
+    for _ in range(20):
+        if command:
+            machine.write("/root/run.log", "")
+            machine.run(f"({command} {options}; echo run exited with $?) >run.log 2>&1 </dev/null &")
+        output, instructions = wait("the run's next instruction, or its end", 300, news)
+        lab.log(output)
+        command = None
+        if "run exited with 0" in output:
             return
-        instructions = re.findall(r"On (node\d): (`.*)", output)
-        resume = re.findall(r"pgbastion runbook resume [\w-]+(?: --ack [\w/-]+)?", output)
-        expect(instructions and resume, f"the run neither succeeded nor says what to do:\n{output}")
-        name, text = instructions[-1]
-        lab[name].power_on()
-        for step in re.findall(r"`((?:systemctl|pgbastion node) [^`]*)`", text):
-            lab[name].type(step)
-        command = resume[-1]
+        if instructions:
+            followed.add(instructions[0])
+            name, text = instructions[0]
+            for step in re.findall(r"`((?:systemctl|pgbastion node) [^`]*)`", text):
+                lab[name].type(step)
+        else:
+            resume = re.findall(r"pgbastion runbook resume [\w-]+ --ack [\w/-]+", output)
+            expect(resume, f"the run neither succeeded nor says what to do:\n{output}")
+            command = resume[-1]
     expect(False, "the run does not end")
 
 
@@ -130,21 +143,21 @@ def test_runbook_rejoin_node(lab):
     lab.write(10)
     nodes[2].run("systemctl stop pgbastion")
     nodes[0].run("pgbastion wait 'nodes[name=node3].healthy=false'")
-    follow_runbook(lab, nodes[0], "rejoin-node -p node=node3 -p address=10.0.1.3")
+    follow_runbook(lab, nodes[0], "rejoin-node -p node=node3 -p address=10.0.1.3", confirm=["node3"])
     lab.wait_healthy(nodes)
 
 
 def test_runbook_recover_lost_quorum(lab):
     node2, node3 = lose_majority(lab)
     lab.follow(PAGE, "The majority is lost", part=slice(2))
-    follow_runbook(lab, node3, "recover-lost-quorum -p plans=/root/node2.json -p nodes=node2,node3")
+    follow_runbook(lab, node3, "recover-lost-quorum -p plans=/root/node2.json -p nodes=node2,node3", confirm=["node3"])
     expect(lab.primary() is node2, "the survivor with the newest data is not the primary")
 
 
 def test_runbook_restore_complete_loss(lab):
     nodes = lose_state(lab)
     lab.follow(PAGE, "The cluster state is lost", part=slice(1))
-    follow_runbook(lab, nodes[0], "restore-complete-loss -p nodes=node1,node2,node3")
+    follow_runbook(lab, nodes[0], "restore-complete-loss -p nodes=node1,node2,node3", confirm=["node1"])
     lab.wait_healthy(nodes)
 
 
@@ -153,7 +166,7 @@ def test_runbook_on_a_bare_machine(lab):
     lab.write(10)
     destroy(lab)
     node = lab.machine("node1")
-    follow_runbook(lab, node, "restore-complete-loss -p backup=/store/state -p nodes=node1 -p restore_data=true")
+    follow_runbook(lab, node, "restore-complete-loss -p backup=/store/state -p nodes=node1 -p restore_data=true", confirm=["node1"])
     lab.wait_healthy([node])
 
 
@@ -163,5 +176,5 @@ def test_runbook_restore_point_in_time(lab):
     moment = time.strftime("%FT%TZ", time.gmtime())
     lab.write(10)
     lab.follow(PAGE, "The cluster state is lost", part=slice(1))
-    follow_runbook(lab, nodes[0], f"restore-point-in-time -p at={moment} -p nodes=node1,node2,node3")
+    follow_runbook(lab, nodes[0], f"restore-point-in-time -p at={moment} -p nodes=node1,node2,node3", confirm=[moment, "node1"])
     lab.wait_healthy(nodes)
