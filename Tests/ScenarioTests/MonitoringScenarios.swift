@@ -36,8 +36,8 @@ extension ScenarioTests.Monitoring {
 
         @Test func `alerts export writes the shipped files, and promtool passes them (M06)`() async throws {
             try await monitored("alerts") { sandbox in
-                let node = sandbox.layout.nodes[0]
-                let tested = ClientProgram.run("alerts test", on: node, of: sandbox)
+                // promtool computes for half a minute on a slow processor, which it shares with other tests.
+                let tested = Shell.run("'\(sandbox.program)' alerts test < /dev/null", limit: .seconds(300))
                 try hold(tested.status == 0 && tested.output.contains("all as they should be"), tested.output + tested.errors)
                 let directory = "/tmp/pgbastion-test-\(getpid())-alerts"
                 let script = """

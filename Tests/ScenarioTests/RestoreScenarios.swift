@@ -15,7 +15,9 @@ extension ScenarioTests.RestoreScenarios {
         try await played("refusals") { sandbox in
             let site = try RestoreSite(sandbox)
             // The order of the table: each row passes what the rows before it check.
-            try site.refused("latest", with: "config_invalid", 78, "--config \(site.folder)/none.yaml")
+            try site.refused("latest", with: "config_invalid", 78, config: try site.variant("invalid", "s/bootstrap:/bootsrap:/"))
+            // Without a file this is a bare machine, which takes its configuration from a backup.
+            try site.refused("latest", with: "not_found", 10, "--config \(site.folder)/none.yaml")
             try site.refused("latest", with: "node_running", 3, config: sandbox.layout.configuration(sandbox.layout.nodes[0]))
             let busy = Shell.run(
                 "exec 9>'\(site.folder)/raft.restore.lock'; flock 9; \(site.command("latest", site.config, "--confirm sandbox"))")
