@@ -59,6 +59,9 @@ extension Terminal {
 
     private static let wasTerminated = Atomic<Bool>(false)
 
+    /// `timeout` and `sudo` deliver one signal twice, to the process and to its group. A repetition within this time is not a second one.
+    private static let repeatedSignalWindow: DispatchTimeInterval = .milliseconds(500)
+
     /// From the first call on, Ctrl-C and SIGTERM no longer end the process by themselves; a second one does.
     private static func awaitInterrupt() async {
         let (interrupts, continuation) = AsyncStream.makeStream(of: Void.self)
@@ -66,7 +69,6 @@ extension Terminal {
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
             source.setEventHandler {
-                signal(number, SIG_DFL)
                 wasTerminated.store(number == SIGTERM, ordering: .relaxed)
                 continuation.yield()
                 continuation.finish()
@@ -74,8 +76,14 @@ extension Terminal {
             source.resume()
             return source
         }
-        for await _ in interrupts { break }
+        var wasSignaled: Bool = false
+        for await _ in interrupts { wasSignaled = true }
         for source in sources { source.cancel() }
+        guard wasSignaled else { return restoreDefaultSignalActions() }
+        DispatchQueue.global().asyncAfter(deadline: .now() + repeatedSignalWindow) { restoreDefaultSignalActions() }
+    }
+
+    private static func restoreDefaultSignalActions() {
         signal(SIGINT, SIG_DFL)
         signal(SIGTERM, SIG_DFL)
     }

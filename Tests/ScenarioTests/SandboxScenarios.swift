@@ -44,9 +44,21 @@ extension ScenarioTests {
             }
         }
 
-        @Test func `Ctrl-C while the sandbox starts leaves no process`() throws {
+        @Test func `a start in the foreground ends when another terminal stops the sandbox`() throws {
+            try inFolder("foreground") { folder in
+                let sandbox = "cd '\(folder)' && '\(ProgramUnderTest.copy)' sandbox"
+                let stop = "until grep -qs Ctrl-C '\(folder)/log'; do sleep 0.1; done; \(sandbox) stop --dir box"
+                let ended = Shell.run("(\(stop)) & \(sandbox) start --nodes 1 --dir box >log 2>&1 && wait && cat log", limit: .seconds(90))
+                try hold(ended.status == 0 && ended.output.contains("was removed by"), "\(ended)")
+            }
+        }
+
+        /// The repetition is what `timeout` sends to its process group.
+        @Test(arguments: ["", "; sleep 0.02; kill -INT $$"])
+        func `Ctrl-C while the sandbox starts leaves no process`(repetition: String) throws {
             try inFolder("interrupt") { folder in
-                let start = "timeout --signal=INT --preserve-status 3 '\(ProgramUnderTest.copy)' sandbox start --dir '\(folder)/box'"
+                let signal = "until [ -e '\(folder)/box/node3/daemon.pid' ]; do sleep 0.05; done; kill -INT $$\(repetition)"
+                let start = "(\(signal)) & exec '\(ProgramUnderTest.copy)' sandbox start --dir '\(folder)/box'"
                 let stopped = Shell.run(start, limit: .seconds(90))
                 try hold(stopped.status == 130 || stopped.status == 0, "\(stopped)")
                 let left = Shell.run("pgrep -af '^[^ ]*(pgbastion|postgres|initdb) .*\(folder)/box'")

@@ -153,6 +153,14 @@ extension Sandbox {
         return TextFiles.entries(layout.directory)
     }
 
+    /// Returns true when another process has removed the sandbox, and false when the task is canceled.
+    package func waitUntilRemoved() async -> Bool {
+        while access(SandboxLayout.file(layout.directory), F_OK) == 0 {
+            do { try await Task.sleep(for: .milliseconds(500)) } catch { return false }
+        }
+        return true
+    }
+
     private func reached(seconds: Int, _ condition: () -> Bool) async -> Bool {
         do throws(BastionError) {
             try await wait("", seconds: seconds) { condition() }

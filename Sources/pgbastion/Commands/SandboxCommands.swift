@@ -23,6 +23,7 @@ struct SandboxStartCommand: LocalCommand {
         case started
         case failed(BastionError)
         case interrupted
+        case removed
     }
 
     func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
@@ -44,6 +45,8 @@ struct SandboxStartCommand: LocalCommand {
                 continuation.yield(.failed(error))
             }
         }
+        var watching: Task<Void, Never>?
+        defer { watching?.cancel() }
         var isStarted = false
         for await event in events {
             switch event {
@@ -52,6 +55,10 @@ struct SandboxStartCommand: LocalCommand {
                 terminal.say(sandbox.guide)
                 if arguments.flag("detach") { return .printed(0) }
                 terminal.note("Ctrl-C stops the sandbox; its directory stays, and `sandbox start` resumes it.")
+                watching = Task { if await sandbox.waitUntilRemoved() { continuation.yield(.removed) } }
+            case .removed:
+                terminal.note("the sandbox was removed by `pgbastion sandbox stop`")
+                return .printed(0)
             case .failed(let error): throw error
             case .interrupted:
                 starting.cancel()
