@@ -42,7 +42,7 @@ INSTALL_BUILD = .build/install
 # The program that is installed, and that every test runs which runs a program.
 PROGRAM = $(INSTALL_BUILD)/pgbastion
 VERSION = $(shell sed -n 's/.*static let version = "\(.*\)"/\1/p' Sources/Operations/Catalogue/BuildInformation.swift)
-# A second package of one version needs a greater one, such as 1.0.0+2.
+# A second package of one version needs a greater one, such as 1.1.0+2.
 PACKAGE_VERSION ?= $(VERSION)
 RESULTS = .build/packages
 # The program and its tests are linked out of the same objects.

@@ -54,6 +54,8 @@ package enum ClusterRequest: Sendable, Codable, Hashable {
     /// In milliseconds since 1970; nil: at once.
     case plan(PlannedChange.Action, at: Int64?, zoneMinutes: Int)
     case cancelPlan(id: String)
+    /// Raises the feature level to that of the Raft leader's program.
+    case finalizeUpgrade
 }
 
 package enum ReinitializeMethod: String, Sendable, Codable, Hashable, CaseIterable { case auto, rewind, basebackup }

@@ -61,6 +61,10 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var plans: [PlannedChange]?
     /// What only an operator can repair; nil if there is nothing.
     package var hints: [RecoveryHint]?
+    /// The committed `FeatureLevel`; nil from version 1.0.0.
+    package var featureLevel: UInt32?
+    /// The level that `upgrade finalize` would commit now; nil if it would change nothing or be refused.
+    package var availableFeatureLevel: UInt32?
 
     package init(node: NodeName, clusterName: String, version: String) {
         self.node = node

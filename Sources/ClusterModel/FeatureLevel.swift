@@ -5,6 +5,10 @@ package enum FeatureLevel {
     package static let proof: UInt32 = 2
     /// Tags changed by a command, planned changes, logical slots that are kept: `ClusterIdentity.programs` says when all can read them.
     package static let plans: UInt32 = 3
+    /// Runbook journals in the replicated state.
+    package static let journals: UInt32 = 4
+    /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
+    package static let automatic: UInt32 = plans
     /// Of this program.
-    package static let supported = plans
+    package static let supported = journals
 }

@@ -79,7 +79,8 @@ extension BastionNode {
         policyIndex = propose(
             .initCluster(
                 id: id, epoch: 1, name: identity.clusterName,
-                leaseMilliseconds: policy.settings.leaseMilliseconds ?? LeaseTimes.ofNewCluster.inMilliseconds))
+                leaseMilliseconds: policy.settings.leaseMilliseconds ?? LeaseTimes.ofNewCluster.inMilliseconds,
+                level: FeatureLevel.supported))
         return false
     }
 
@@ -202,7 +203,7 @@ extension BastionNode {
             // The shell asks again whom to let in when it is told the members.
             publishedPeers = nil
             log(.info, "membership.proven", "every member has proven the cluster's secret: nobody is let in without it", fields)
-        case .requirePrograms: publishedPeers = nil
+        case .requirePrograms, .finalizeUpgrade: publishedPeers = nil
         case .setDrained(let node, let drained, _):
             log(.info, "node.drained", drained ? "\(node) is drained" : "\(node) is back in routing", fields)
         case .fenceNode(let node, _, let reason):

@@ -5,7 +5,7 @@ import RaftCore
 /// Changes that begin later: what is asked of the leader about them.
 extension BastionNode {
     /// RA20: why nothing can be planned; nil: every member reads plans.
-    package var refusalOfPlans: BastionError? {
+    var refusalOfPlans: BastionError? {
         guard state.cluster != nil, !state.knowsPlans else { return nil }
         return olderMember("members.upgraded", "knows no planned changes")
     }

@@ -189,6 +189,11 @@ extension BastionNode {
         _ command: ClusterCommand, rules: [String] = [], evidence: DecisionEvidence? = nil, actor: String = DecisionRecord.policy,
         requestID: RequestID? = nil, trace: RequestID? = nil, reason: String? = nil, reply: PendingProposal.Reply? = nil
     ) -> LogIndex? {
+        // RA20: an older member would halt on the entry.
+        if let refusal = UpgradeReadiness.refusal(requiring: command.requiredLevel, committed: state.featureLevel) {
+            if let reply { refuse(reply.id, refusal) }
+            return nil
+        }
         let requested = ClusterEntry(
             requestID: requestID, trace: trace, actor: actor, proposedTerm: raft.term.rawValue, wallTime: wallTime,
             rules: rules, evidence: evidence, reason: reason ?? askedReason(trace), run: askedRun(trace), command: command)

@@ -70,6 +70,7 @@ extension BastionNode {
         case .createToken, .rotateToken, .revokeToken: changeToken(request, id, m)
         case .plan(let action, let at, let zone): plan(action, at, zone, id, m)
         case .cancelPlan(let plan): cancelPlan(plan, id, m)
+        case .finalizeUpgrade: finalizeUpgrade(id: id, metadata: m)
         }
     }
 
@@ -384,6 +385,7 @@ extension ClusterRequest {
         case .digestMark: "raft.digest_mark"
         case .plan(let action, _, _): action.name
         case .cancelPlan: "plan.cancel"
+        case .finalizeUpgrade: "upgrade.finalize"
         }
     }
 }

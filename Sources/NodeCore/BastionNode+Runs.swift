@@ -65,7 +65,7 @@ extension ClusterRequest {
         case .takeHold: Set([primary].compactMap { $0 })
         case .plan(let action, _, _): Set([action.node].compactMap { $0 })
         case .promoteStandby, .transferLeadership, .pause, .resume, .patchPostgresParameters, .cancelOperation, .cancelDirective,
-            .cancelPlan, .createToken,
+            .cancelPlan, .createToken, .finalizeUpgrade,
             .rotateToken:
             []
         }

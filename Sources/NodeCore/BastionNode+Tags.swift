@@ -4,7 +4,7 @@ import FailoverCore
 /// `node.tag`, on the leader.
 extension BastionNode {
     /// RA20: why no tag can be set; nil: every member reads tags.
-    package var refusalOfTags: BastionError? {
+    var refusalOfTags: BastionError? {
         guard state.cluster != nil, !state.knowsPlans else { return nil }
         guard !state.isStandby else {
             return .refusal("members.upgraded", "a cluster that follows another one has no tags yet", "wait until it is promoted")

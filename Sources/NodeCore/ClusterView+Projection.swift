@@ -32,6 +32,10 @@ extension BastionNode {
         v.locks = state.locks ?? []
         v.runs = state.runs ?? []
         v.plans = state.plans
+        v.featureLevel = state.cluster == nil ? nil : state.featureLevel
+        if state.cluster != nil, state.featureLevel < FeatureLevel.supported, upgradeReadiness.finalizeRefusal == nil {
+            v.availableFeatureLevel = FeatureLevel.supported
+        }
         v.standby = standbyView
         v.hold = state.hold.flatMap { hold in
             state.primary.map {

@@ -33,8 +33,8 @@ import Testing
                 "slot.drop", "connections", "raft.digest", "raft.log", "postgres.checkpoint", "standby.promote", "pgconfig.get",
                 "pgconfig.set",
                 "pgconfig.unset", "pgconfig.diff", "pgconfig.pending-restart", "state.export", "audit.list", "audit.verify",
-                "vip.status", "vip.reassert", "upgrade-check", "doctor", "config.diff", "config.reload", "token.create", "token.list",
-                "token.rotate", "token.revoke",
+                "vip.status", "vip.reassert", "upgrade-check", "upgrade.finalize", "doctor", "config.diff", "config.reload", "token.create",
+                "token.list", "token.rotate", "token.revoke",
             ])
     }
 

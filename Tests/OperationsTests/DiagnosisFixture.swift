@@ -13,6 +13,7 @@ enum DiagnosisFixture {
         view.directives = []
         for index in view.nodes.indices { view.nodes[index].version = "1.0.0" }
         view.version = "1.0.0"
+        view.featureLevel = FeatureLevel.first
         view.backups = [backup(.backup, hoursAgo: 2), backup(.drill, hoursAgo: 1)]
         return view
     }
@@ -175,5 +176,6 @@ extension BrokenFact {
         .facts("upgrade.daemon_restarted") { $0.machine.daemonIsInstalled = false },
         .facts("upgrade.server_restarted") { $0.postgres?.serverIsInstalled = false },
         .facts("upgrade.feature_level") { $0.raft?.featureLevel = 2 },
+        .view("upgrade.finalized") { $0.availableFeatureLevel = FeatureLevel.journals },
     ]
 }

@@ -91,6 +91,22 @@ import Testing
         #expect(try await run("upgrade-check", try report("1.0.0"), on: gateway(older)).exitStatus == 2)
     }
 
+    @Test(arguments: [(1, 1, true), (3, 1, false), (3, 3, true), (4, 3, false)])
+    func `RA20 a rollback needs a program that supports the committed feature level`(committed: Int, supported: Int, isReady: Bool)
+        async throws
+    {
+        let cluster = gateway { $0.featureLevel = UInt32(committed) }
+        let input = try report("1.0.0").replacing(#"\"path\""#, with: #"\"feature_level\":\#(supported),\"path\""#)
+        let answer = try await run("upgrade-check", input, on: cluster)
+        #expect(answer.exitStatus == (isReady ? 0 : 2))
+        #expect(String(decoding: answer.envelope, as: UTF8.self).contains("supports only level \(supported)") != isReady)
+    }
+
+    @Test func `the version number 1_0_0 alone does not say which feature level a program supports`() async throws {
+        let answer = try await run("upgrade-check", #"{"to":"1.0.0"}"#, on: gateway { $0.featureLevel = FeatureLevel.plans })
+        #expect(answer.exitStatus == 2 && String(decoding: answer.envelope, as: UTF8.self).contains("--binary"))
+    }
+
     @Test func `versions compare by number`() throws {
         let versions = try ["1.10.0", "1.9.9", "1.9.10-rc1"].map { try #require(SemanticVersion($0)) }
         #expect(versions.sorted().map(\.description) == ["1.9.9", "1.9.10", "1.10.0"])

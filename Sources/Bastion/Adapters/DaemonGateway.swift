@@ -51,9 +51,7 @@ package struct DaemonGateway: ClusterGateway {
         _ request: ClusterRequest, metadata: RequestMetadata, forward: Bool
     ) async throws(BastionError) -> ClusterReply {
         if case .snapshot = request { return try await local(request, metadata) }
-        // A leader that runs 1.0.0 could not even read the question.
-        if case .plan = request, let refusal = await driver.look({ $0.refusalOfPlans }) { throw refusal }
-        if case .tag = request, let refusal = await driver.look({ $0.refusalOfTags }) { throw refusal }
+        if request.isNewerThanFirstVersion, let refusal = await driver.look({ $0.versionRefusal(of: request) }) { throw refusal }
         // Limit: a change of leader is waited for; nothing was carried out when these errors come.
         var last = BastionError(.noLeader, "the cluster has no leader now", hint: "wait with `pgbastion wait leader`")
         for _ in 0..<40 {
@@ -139,7 +137,7 @@ package struct DaemonGateway: ClusterGateway {
 
     /// P28: before the node receives anything.
     private func checkVersion(_ hello: PeerHello) async throws(BastionError) {
-        let level = await driver.look { $0.state.cluster?.features ?? 1 }
+        let level = await driver.look { $0.state.featureLevel }
         guard let reason = hello.incompatibility(requiring: level) else { return }
         throw BastionError(
             .preconditionFailed, "refused: \(reason)", detail: "check peer.version: \(reason). Nothing was changed",

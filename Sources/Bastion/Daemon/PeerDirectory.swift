@@ -207,7 +207,7 @@ extension PeerDirectory {
         let (removed, level, programs) = await driver.look { node in
             let members = Set(node.raft.membership.members.map(\.rawValue))
             let removed = Set(node.state.tombstones.filter { !members.contains($0.rawValue) })
-            return (removed, node.state.cluster?.features ?? FeatureLevel.first, node.state.cluster?.programs ?? FeatureLevel.first)
+            return (removed, node.state.cluster?.features ?? FeatureLevel.first, node.state.featureLevel)
         }
         setAdmission(removed: removed, featureLevel: level, programLevel: programs)
     }

@@ -43,7 +43,7 @@ struct NodeInspection: Sendable {
         }
         facts.clusterID = cluster?.short
         facts.appliedIndex = applied
-        facts.featureLevel = state.cluster?.features ?? 1
+        facts.featureLevel = state.featureLevel
         facts.supportedFeatureLevel = FeatureLevel.supported
         guard measuresDisk else { return facts }
         do { facts.stateDigest = try StateCodec.digest(of: state) } catch { facts.stateDigest = nil }

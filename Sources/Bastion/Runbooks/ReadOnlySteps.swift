@@ -19,9 +19,8 @@ struct ReadOnlySteps: Sendable {
 
     private func askDaemon(_ request: StepRequest) async throws(BastionError) -> JSONValue {
         var input = request.invocation.arguments
-        if request.invocation.operation == "upgrade-check", let binary = input["binary"]?.string {
-            let report = try await DiagnosisEntry.report(binary: binary, configuration: local.configurationPath(nil))
-            input.setMember("binary_report", .string(report))
+        if request.invocation.operation == "upgrade-check" {
+            input = try await ReleaseFile.upgradeCheckInput(from: input, configuration: local.configurationPath(nil))
         }
         let call = DaemonCall(
             operation: request.invocation.operation, input: input, requestID: .random("runbook-"), timeout: request.timeout + .seconds(10))

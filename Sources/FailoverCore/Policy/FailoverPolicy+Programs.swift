@@ -8,7 +8,8 @@ extension FailoverPolicy {
         else { return }
         let members = c.state.memberNodes
         let lowest = members.map { c.fresh($0.name)?.programLevel ?? FeatureLevel.first }.min() ?? FeatureLevel.first
-        if lowest > cluster.programs ?? FeatureLevel.first { d.propose(.requirePrograms(level: lowest), ["RA20"]) }
+        let level: UInt32 = min(lowest, FeatureLevel.automatic)
+        if level > cluster.programs ?? FeatureLevel.first { d.propose(.requirePrograms(level: level), ["RA20"]) }
     }
 }
 

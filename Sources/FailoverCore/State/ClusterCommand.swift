@@ -50,7 +50,8 @@ package struct DecisionEvidence: Sendable, Codable, Hashable {
 
 /// Every way the cluster state changes (docs/protocol.md#the-committed-state).
 package enum ClusterCommand: Sendable, Codable, Hashable {
-    case initCluster(id: ClusterID, epoch: UInt32, name: String, leaseMilliseconds: Int64)
+    /// `level`: the `FeatureLevel` of the program that created the cluster; nil from version 1.0.0.
+    case initCluster(id: ClusterID, epoch: UInt32, name: String, leaseMilliseconds: Int64, level: UInt32? = nil)
     /// Members of a lower `FeatureLevel` are not let in any more; never taken back.
     case raiseFeatures(to: UInt32)
     /// From here on the log may have entries that only programs of this level can read; never taken back. Proposed when all members can.
@@ -130,6 +131,8 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     /// Only when `knowsPlans`, as what follows.
     case addPlan(PlannedChange)
     case notePlan(id: String, PlanNote)
+    /// Ends the rollback window. Proposed on an operator's request, once every member supports `level`.
+    case finalizeUpgrade(level: UInt32)
 }
 
 /// The content of `AssignPrimary`.

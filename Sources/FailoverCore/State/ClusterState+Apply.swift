@@ -51,8 +51,12 @@ extension ClusterState {
         }
         if let held = lockAgainst(entry) { throw held }
         switch entry.command {
-        case .initCluster(let id, let epoch, let name, let lease):
+        case .initCluster(let id, let epoch, let name, let lease, let level):
             try initCluster(id: id, epoch: epoch, name: name, leaseMilliseconds: lease)
+            cluster?.finalizedLevel = level
+        case .finalizeUpgrade(let level):
+            guard level > featureLevel else { throw Rejection("RA20", "the feature level is already \(featureLevel)") }
+            cluster?.finalizedLevel = level
         case .registerNode(let record): try registerNode(record)
         case .removeNode(let name, let memberID): try removeNode(name, memberID)
         case .setSystemIdentifier(let id, let timeline): try setSystemIdentifier(id, timeline)

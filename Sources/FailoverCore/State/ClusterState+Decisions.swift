@@ -131,7 +131,7 @@ private struct DecisionLine {
 
     private static func ofMembership(_ command: ClusterCommand, _ before: ClusterState) -> DecisionLine? {
         switch command {
-        case .initCluster(let id, let epoch, let name, _):
+        case .initCluster(let id, let epoch, let name, _, _):
             return DecisionLine("cluster.founded", "cluster \"\(name)\" is founded with id \(id.short), epoch \(epoch)")
         case .registerNode(let record):
             let known = before.nodes[record.name] != nil
@@ -143,6 +143,8 @@ private struct DecisionLine {
                 "members.proven", "every member has proven the cluster's secret: nobody is let in without it from now on")
         case .requirePrograms:
             return DecisionLine("members.upgraded", "every member runs a program that knows plans and tags by command: older ones stay out")
+        case .finalizeUpgrade(let level):
+            return DecisionLine("upgrade.finalized", "the feature level is \(level); older versions can no longer be members")
         case .setAuthority:
             let change = before.authority == nil ? "has an authority of its own" : "has a new authority"
             return DecisionLine("certificates.authority", "the cluster \(change), which signs the certificates of its nodes")

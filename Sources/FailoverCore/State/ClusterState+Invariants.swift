@@ -16,6 +16,7 @@ extension ClusterState {
         guard lastTimeline >= before.lastTimeline else { return "the timeline fell from \(before.lastTimeline) to \(lastTimeline)" }
         guard synchronous.generation >= before.synchronous.generation else { return "the generation of the synchronous set fell" }
         guard cluster?.features ?? 0 >= before.cluster?.features ?? 0 else { return "the feature level fell (RA20)" }
+        guard featureLevel >= before.featureLevel else { return "the committed feature level fell (RA20)" }
         guard cluster?.programs ?? 0 >= before.cluster?.programs ?? 0 else { return "the level of programs fell (RA20)" }
         guard let former = before.primary, let primary else { return nil }
         if former.token == primary.token {

@@ -20,7 +20,7 @@ package enum Catalogue {
         PgconfigGetOperation.self, PgconfigSetOperation.self, PgconfigUnsetOperation.self, PgconfigDiffOperation.self,
         PgconfigPendingRestartOperation.self, StateExportOperation.self, AuditListOperation.self, AuditVerifyOperation.self,
         VIPStatusOperation.self, VIPReassertOperation.self,
-        UpgradeCheckOperation.self, DoctorOperation.self, ConfigDiffOperation.self, ConfigReloadOperation.self,
+        UpgradeCheckOperation.self, UpgradeFinalizeOperation.self, DoctorOperation.self, ConfigDiffOperation.self, ConfigReloadOperation.self,
         TokenCreateOperation.self, TokenListOperation.self, TokenRotateOperation.self, TokenRevokeOperation.self,
     ]
 

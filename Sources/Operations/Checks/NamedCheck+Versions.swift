@@ -43,6 +43,13 @@ extension NamedCheck {
                     "schema_version", "\(target) cannot read state schema \(written): the node needs rejoin-node",
                     expected: "be <= \(range.readMax)")
             }
+            if let supported = ReleaseTable.release("\(target)")?.featureLevels.upperBound,
+                let committed = asked.state.find("versions.feature_level")?.integer, committed > supported
+            {
+                return asked.state.fail(
+                    "versions.feature_level", "the cluster is at feature level \(committed), which \(target) does not support",
+                    expected: "be <= \(supported)")
+            }
             return node.pass("version", "\(node.name) can go back to \(target)")
         },
         NamedCheck("versions.all", "every node has the version", [.ofCheck("to", .text)]) { asked in

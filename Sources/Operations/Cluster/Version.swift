@@ -50,6 +50,8 @@ package struct VersionOutput: OperationOutput {
     package var configVersion: Int
     package var stateSchema: BuildInformation.SchemaRange
     package var `protocol`: BuildInformation.ProtocolRange
+    /// The highest feature level that the program supports; version 1.0.0 does not say.
+    package var featureLevel: UInt32?
     /// Left out without `--cluster`.
     package var nodes: [Node]?
 
@@ -57,7 +59,7 @@ package struct VersionOutput: OperationOutput {
     package static let local = VersionOutput(
         version: BuildInformation.version, commit: BuildInformation.commit, built: BuildInformation.built,
         configVersion: BuildInformation.configurationVersion, stateSchema: BuildInformation.stateSchema,
-        protocol: BuildInformation.protocolRange, nodes: nil)
+        protocol: BuildInformation.protocolRange, featureLevel: FeatureLevel.supported, nodes: nil)
 
     package var text: String {
         guard let nodes else { return "pgbastion \(version) (commit \(commit), built \(built))" }

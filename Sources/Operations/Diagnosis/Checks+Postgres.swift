@@ -284,6 +284,14 @@ extension DiagnosisCheck {
             let text = "level \(raft.featureLevel), this node has \(raft.supportedFeatureLevel)"
             return raft.featureLevel <= raft.supportedFeatureLevel ? .ok(text) : .fail(text)
         },
+        DiagnosisCheck(
+            "upgrade", "finalized", .info, needs: .cluster, asks: "the last upgrade is finalized",
+            hint: "when you no longer need a rollback, run `pgbastion upgrade finalize`"
+        ) { subject in
+            guard let level = subject.view?.featureLevel else { return .skipped("the feature level is not known") }
+            guard let available = subject.view?.availableFeatureLevel else { return .ok("feature level \(level)") }
+            return .fail("every member supports feature level \(available), and the cluster is still at level \(level)")
+        },
     ]
 
     /// The server answered and said that no line of pg_hba.conf lets this connection in.

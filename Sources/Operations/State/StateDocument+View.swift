@@ -109,7 +109,7 @@ extension StateDocument.Directives {
 extension StateDocument.Versions {
     fileprivate init(_ view: ClusterView) {
         let known = Set(view.nodes.compactMap(\.version)).sorted { VersionOrder.key($0).lexicographicallyPrecedes(VersionOrder.key($1)) }
-        self.init(min: known.first, max: known.last, skew: known.count > 1)
+        self.init(min: known.first, max: known.last, skew: known.count > 1, featureLevel: view.featureLevel)
     }
 }
 

@@ -92,6 +92,8 @@ package struct StateDocument: Codable, Sendable {
         @Nullable package var min: String? = nil
         @Nullable package var max: String? = nil
         package var skew: Bool
+        /// The committed feature level; absent in documents of version 1.0.0.
+        package var featureLevel: UInt32?
     }
     package struct Configuration: Codable, Sendable {
         package var drift: Bool

@@ -10,6 +10,8 @@ package struct ReleaseFacts: Codable, Sendable, Hashable {
     package var protocolRange: BuildInformation.ProtocolRange
     /// Major versions of PostgreSQL, the oldest and the newest.
     package var postgres: SupportedPostgres
+    /// The highest `FeatureLevel` that it supports. A range, because two different builds call themselves 1.0.0.
+    package var featureLevels: ClosedRange<UInt32>
 
     package struct SupportedPostgres: Codable, Sendable, Hashable {
         package var oldest: Int
@@ -24,7 +26,11 @@ package enum ReleaseTable {
             version: "1.0.0",
             notes: ["the first version with a stable configuration, state and protocol"], breakingChanges: [],
             configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
-            postgres: .init(oldest: 14, newest: 18))
+            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.first...FeatureLevel.plans),
+        ReleaseFacts(
+            version: "1.1.0", notes: ["a rollback is possible until `pgbastion upgrade finalize`"], breakingChanges: [],
+            configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
+            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.journals...FeatureLevel.journals),
     ]
 
     package static func release(_ version: String) -> ReleaseFacts? { all.first { $0.version == version } }
@@ -35,7 +41,8 @@ package enum ReleaseTable {
         return ReleaseFacts(
             version: BuildInformation.version, notes: known?.notes ?? [], breakingChanges: known?.breakingChanges ?? [],
             configVersion: BuildInformation.configurationVersion, stateSchema: BuildInformation.stateSchema,
-            protocolRange: BuildInformation.protocolRange, postgres: known?.postgres ?? .init(oldest: 14, newest: 18))
+            protocolRange: BuildInformation.protocolRange, postgres: known?.postgres ?? .init(oldest: 14, newest: 18),
+            featureLevels: FeatureLevel.supported...FeatureLevel.supported)
     }
 }
 
@@ -48,10 +55,12 @@ package struct BinaryReport: Codable, Sendable, Hashable {
     package var `protocol`: BuildInformation.ProtocolRange
     /// Errors of `config validate` on this machine's file; empty when it is valid.
     package var configErrors: [String]
+    /// The highest `FeatureLevel` that it supports; nil in a report from a client of version 1.0.0.
+    package var featureLevel: UInt32?
 
     package init(
         path: String, version: String, configVersion: Int, stateSchema: BuildInformation.SchemaRange,
-        protocol range: BuildInformation.ProtocolRange, configErrors: [String]
+        protocol range: BuildInformation.ProtocolRange, configErrors: [String], featureLevel: UInt32
     ) {
         self.path = path
         self.version = version
@@ -59,6 +68,7 @@ package struct BinaryReport: Codable, Sendable, Hashable {
         self.stateSchema = stateSchema
         `protocol` = range
         self.configErrors = configErrors
+        self.featureLevel = featureLevel
     }
 
     /// The version as the checks see it; what a binary does not say is taken from the table.
@@ -66,6 +76,7 @@ package struct BinaryReport: Codable, Sendable, Hashable {
         let known = ReleaseTable.release(version)
         return ReleaseFacts(
             version: version, notes: known?.notes ?? [], breakingChanges: known?.breakingChanges ?? [], configVersion: configVersion,
-            stateSchema: stateSchema, protocolRange: `protocol`, postgres: known?.postgres ?? ReleaseTable.own.postgres)
+            stateSchema: stateSchema, protocolRange: `protocol`, postgres: known?.postgres ?? ReleaseTable.own.postgres,
+            featureLevels: featureLevel.map { $0...$0 } ?? known?.featureLevels ?? ReleaseTable.own.featureLevels)
     }
 }

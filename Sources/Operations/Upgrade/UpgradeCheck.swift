@@ -5,6 +5,7 @@ package enum UpgradeCheckOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var to: String?
         package var binary: String?
+        package var sha256: String?
         package var binaryReport: String?
         package var downgrade: Bool?
 
@@ -18,23 +19,29 @@ package enum UpgradeCheckOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "upgrade-check", summary: "tell whether the cluster is ready for an upgrade",
         discussion: """
-            Judges the cluster, and with --to or --binary the step to that version: configuration, state schema, protocol, \
-            PostgreSQL. Lists the nodes in the order to upgrade them. Exits 0 when ready, 2 when not, 10 for a version this \
+            Judges the cluster, and with --to or --binary the step to that version: configuration, state schema, feature level, \
+            protocol, PostgreSQL. Lists the nodes in the order to upgrade them. Exits 0 when ready, 2 when not, 10 for a version this \
             program knows nothing of; the binary of that version can tell for itself with --binary.
             """,
         parameters: [
             ParameterDefinition(name: "to", kind: .text, help: "version to go to", example: "1.1.0"),
             ParameterDefinition(
-                name: "binary", kind: .text, help: "binary of that version on this machine; it is run with `version` and `config validate`",
+                name: "binary", kind: .text, help: "program or .deb of that version on this machine; it is run with `version` and `config validate`",
                 example: "/tmp/pgbastion-1.1.0"),
+            ParameterDefinition(name: "sha256", kind: .text, help: "refuse to run --binary unless the file has this SHA-256"),
             ParameterDefinition(
                 name: "binary_report", kind: .text, help: "what that binary said, as JSON; the command line fills it in from --binary"),
             ParameterDefinition(name: "downgrade", kind: .flag, help: "go back to an older version"),
         ],
         errorCodes: [.notFound, .invalidRequest],
-        examples: ["pgbastion upgrade-check", "pgbastion upgrade-check --to 1.0.0", "pgbastion upgrade-check --downgrade --to 1.0.0"])
+        examples: [
+            "pgbastion upgrade-check", "pgbastion upgrade-check --to 1.1.0",
+            "pgbastion upgrade-check --downgrade --binary /usr/bin/pgbastion.backup",
+        ])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> UpgradeReport {
+        // The client checks it, and does not pass it on.
+        guard input.sha256 == nil else { throw BastionError(.invalidRequest, "--sha256 needs --binary") }
         guard input.binary == nil || input.binaryReport != nil else {
             throw BastionError(
                 .invalidRequest, "a daemon runs no binary it is told of",

@@ -38,13 +38,14 @@ enum UpgradeChecks {
             DiagnosisCheck(
                 "upgrade", "state_schema", .error, needs: .cluster, asks: "the target reads the state that is there",
                 hint: "do not start that version on this state: it would refuse, and no backup made here fits it"
-            ) { _ in
+            ) { subject in
                 let written = BuildInformation.stateSchema.write
                 let range = target.stateSchema
                 guard range.readMin...range.readMax ~= written else {
                     return .fail("\(target.version) reads state schema \(range.readMin) to \(range.readMax), the state has \(written)")
                 }
-                return .ok("state schema \(written)")
+                guard let committed = subject.view?.featureLevel else { return .ok("state schema \(written)") }
+                return featureLevelRefusal(of: target, committed: committed) ?? .ok("state schema \(written), feature level \(committed)")
             },
             DiagnosisCheck(
                 "upgrade", "protocol", .error, needs: .cluster, asks: "the target and the present nodes speak to each other",
@@ -68,6 +69,20 @@ enum UpgradeChecks {
                 return .ok("PostgreSQL " + Set(known.map(\.1)).sorted().map { "\($0)" }.joined(separator: ", "))
             },
         ]
+    }
+
+    /// RA20: a program below the committed level halts on the Raft log.
+    private static func featureLevelRefusal(of target: ReleaseFacts, committed: UInt32) -> DiagnosisVerdict? {
+        let supported: ClosedRange<UInt32> = target.featureLevels
+        if committed > supported.upperBound {
+            return .fail(
+                "the cluster is at feature level \(committed), and this \(target.version) supports only level \(supported.upperBound)",
+                hint: "do not install it: it cannot read the Raft log, and a feature level is never lowered")
+        }
+        guard committed > supported.lowerBound else { return nil }
+        return .fail(
+            "the cluster is at feature level \(committed), which only some builds of \(target.version) support",
+            hint: "name the program with --binary PATH")
     }
 
     /// Nothing waits or runs: an upgrade restarts the daemons that carry it out.

@@ -12,6 +12,8 @@ package enum BuiltinState: String, Sendable, CaseIterable {
     case freshHost = "fresh-host"
 
     package static let prefix = "builtin:"
+    /// Fixed, so that a site's test cases pass with every version of the program.
+    private static let version: String = "1.0.0"
 
     /// The document that `text` names; nil when it names none.
     package init?(source text: String) {
@@ -44,9 +46,9 @@ package enum BuiltinState: String, Sendable, CaseIterable {
 
     private static func healthyDocument() throws(BastionError) -> JSONValue {
         var view = ExampleCluster.healthy
-        view.version = BuildInformation.version
+        view.version = BuiltinState.version
         for index in view.nodes.indices {
-            view.nodes[index].version = BuildInformation.version
+            view.nodes[index].version = BuiltinState.version
             if view.nodes[index].role == .replica {
                 view.nodes[index].lagBytes = 0
                 view.nodes[index].lagSeconds = 0
@@ -156,7 +158,7 @@ package enum BuiltinState: String, Sendable, CaseIterable {
     /// A machine without cluster, configuration or data.
     private static func freshDocument() -> SimulatedState {
         var view = ClusterView(
-            node: ExampleCluster.name("node1"), clusterName: ExampleCluster.healthy.clusterName, version: BuildInformation.version)
+            node: ExampleCluster.name("node1"), clusterName: ExampleCluster.healthy.clusterName, version: BuiltinState.version)
         view.capturedAt = ExampleCluster.healthy.capturedAt
         var state = SimulatedState(view.stateDocument)
         state["source"] = .string("simulated")

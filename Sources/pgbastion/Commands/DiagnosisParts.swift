@@ -26,9 +26,5 @@ extension ClientPart {
     /// The new binary is run here, by the person who names it; the daemon is told what it said.
     static let upgradeCheck = ClientPart(
         operation: "upgrade-check",
-        prepare: { input, path throws(BastionError) in
-            guard let binary = input["binary"]?.string, case .object(let members) = input else { return input }
-            let report = try await DiagnosisEntry.report(binary: binary, configuration: path)
-            return .object(members + [.init(name: "binary_report", value: .string(report))])
-        })
+        prepare: { input, path throws(BastionError) in try await ReleaseFile.upgradeCheckInput(from: input, configuration: path) })
 }
