@@ -34,6 +34,7 @@ steps:
   - id: start
     manual:
       instructions: "On ${params.node}: `systemctl start pgbastion`."
+      remote: [ { run: machine.start, with: { node: "${params.node}", enable: true } } ]
       done_when: { path: raft.leader, equals: "${params.node}" }
       timeout: 30m
       simulate:

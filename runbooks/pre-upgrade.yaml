@@ -11,7 +11,8 @@ metadata:
   estimated: 30s
 parameters:
   - { name: to, type: version, required: true, prompt: Version to install }
-  - { name: binary, type: path, prompt: Absolute path of the new pgbastion binary on this machine }
+  - { name: binary, type: path, prompt: Absolute path of the new .deb or program on this machine }
+  - { name: sha256, type: string, prompt: Expected SHA-256 of that file }
 timeout: 15m
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
@@ -24,7 +25,7 @@ steps:
   - { id: check, run: upgrade-check, when: { value: "${params.binary}", exists: false } }
   - id: check-binary
     run: upgrade-check
-    with: { to: "${params.to}", binary: "${params.binary}" }
+    with: { to: "${params.to}", binary: "${params.binary}", sha256: "${params.sha256}" }
     when: { value: "${params.binary}", exists: true }
     expect:
       value: "${steps.check-binary.checks}"

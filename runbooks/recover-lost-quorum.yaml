@@ -7,6 +7,7 @@ metadata:
   description: >-
     Run it on the survivor with the most advanced state, with the plans of the other survivors. It keeps its state and becomes the
     only voter. The other nodes join it, then the one with the newest data is promoted. If the majority can come back, wait for it.
+    With --ssh, the run fetches the plans and stops, resets and starts the nodes itself.
   risk: destructive
   scope: offline
   estimated: 30m
@@ -17,21 +18,51 @@ vars:
   here: "${state.local.node}"
 timeout: 2d
 preconditions:
-  - { id: stopped, check: service.stopped, recheck: false, hint: "Stop it first: `systemctl stop pgbastion`." }
+  - id: stopped
+    that:
+      any:
+        - { check: service.stopped }
+        - all: [ { value: "${run.ssh}", equals: true }, { path: raft.leader, exists: false } ]
+    message: "the daemon runs on this machine"
+    recheck: false
+    hint: "Stop it first: `systemctl stop pgbastion`."
   - id: quorum-lost
     check: quorum.lost
     recheck: false
     hint: "A majority answers: nothing needs to be recovered. See `pgbastion peers`."
 steps:
+  - id: approve
+    confirm:
+      type: "${vars.here}"
+      message: "${vars.here} becomes the only voter. The nodes that are away now must be reset before they rejoin."
+  - id: stop
+    when: { path: local.daemon_running, equals: true }
+    manual:
+      instructions: "On ${vars.here}: `systemctl stop pgbastion`."
+      remote: [ { run: machine.stop, with: { node: "${vars.here}" } } ]
+      done_when: { check: service.stopped }
+      simulate: [ { path: local.daemon_running, set: false } ]
+    undo: none
+  - id: survivors
+    title: Stop the other survivors and compare their positions
+    when: { value: "${run.ssh}", equals: true }
+    for_each: { in: { list: "${params.nodes}" }, as: name }
+    steps:
+      - id: report
+        when: { value: "${name}", not_equals: "${vars.here}" }
+        manual:
+          instructions: >-
+            On ${name}: `systemctl stop pgbastion`, `pgbastion raft recover -o json > survivor-${name}.json`. Copy that file into
+            this run's directory. Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack report`.
+          remote:
+            - { run: machine.stop, with: { node: "${name}" } }
+            - { run: machine.report, with: { node: "${name}" } }
+        undo: none
   - { id: plan, run: raft.recover, with: { with: "${params.plans}" } }
   - id: right-node
     assert:
       that: { value: "${steps.plan.apply_on}", equals: "${vars.here}" }
       message: "The state to keep is that of ${steps.plan.apply_on}: run this there."
-  - id: approve
-    confirm:
-      type: "${vars.here}"
-      message: "${vars.here} becomes the only voter. The nodes that are away now must be reset before they rejoin."
   - id: recover
     run: raft.recover
     with: { apply: true, with: "${params.plans}" }
@@ -39,6 +70,7 @@ steps:
   - id: start
     manual:
       instructions: "On ${vars.here}: `systemctl start pgbastion`."
+      remote: [ { run: machine.start, with: { node: "${vars.here}", enable: true } } ]
       done_when: { path: raft.leader, equals: "${vars.here}" }
       timeout: 30m
       simulate:
@@ -73,6 +105,11 @@ steps:
           instructions: >-
             On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
             configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
+          remote:
+            - { run: machine.stop, with: { node: "${node.name}" } }
+            - { run: machine.reset, with: { node: "${node.name}", unless_member: true } }
+            - { run: machine.join, with: { node: "${node.name}" } }
+            - { run: machine.start, with: { node: "${node.name}", enable: true } }
           simulate:
             - { path: "local.members[name=${node.name}].reachable", set: true }
             - { path: "nodes[name=${node.name}].healthy", set: true }

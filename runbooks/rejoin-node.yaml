@@ -37,6 +37,11 @@ steps:
       instructions: >-
         On ${params.node}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
         configure it first (pgbastion config init --join). Then here: `pgbastion runbook resume ${run.id} --ack reset`.
+      remote:
+        - { run: machine.stop, with: { node: "${params.node}", address: "${params.address}" } }
+        - { run: machine.reset, with: { node: "${params.node}", address: "${params.address}", unless_member: true } }
+        - { run: machine.join, with: { node: "${params.node}", address: "${params.address}" } }
+        - { run: machine.start, with: { node: "${params.node}", address: "${params.address}", enable: true } }
       sandbox:
         - { run: sandbox.stop, with: { node: "${params.node}" } }
         - { run: sandbox.wipe, with: { node: "${params.node}" } }

@@ -47,6 +47,7 @@ steps:
         On ${params.node}: `systemctl stop pgbastion`, `systemctl disable pgbastion`, and stop PostgreSQL with
         `fuser -k -TERM /var/lib/pgbastion/guard/LOCK` (the file is under node.state_dir). Then, or if the machine is gone,
         acknowledge: `pgbastion runbook resume ${run.id} --ack stop`.
+      remote: [ { run: machine.stop, with: { node: "${params.node}", disable: true, postgres: true } } ]
       simulate: [ { path: "nodes[name=${params.node}]", remove: true } ]
       sandbox: [ { run: sandbox.crash, with: { node: "${params.node}" } } ]
   - id: slots-dropped
@@ -64,6 +65,7 @@ steps:
     when: { value: "${params.wipe}", equals: true }
     manual:
       instructions: "On ${params.node}: `pgbastion node reset`, then acknowledge: `pgbastion runbook resume ${run.id} --ack wipe`."
+      remote: [ { run: machine.reset, with: { node: "${params.node}" } } ]
       sandbox: [ { run: sandbox.wipe, with: { node: "${params.node}" } } ]
 postconditions:
   - { id: no-member, that: { path: "nodes[*]", none: { name: { equals: "${params.node}" }, raft.suffrage: { in: [ voter, learner ] } } } }

@@ -6,7 +6,7 @@ metadata:
   guide: [ "#raft-state-backup-and-restore", "#restore-procedures", "#scenario-2-complete-cluster-loss-restore-from-backup", "#disaster-recovery" ]
   description: >-
     Restores the cluster state on this node, and with restore_data the PostgreSQL data too. The other nodes join it, then
-    the one with the newest data is promoted.
+    the one with the newest data is promoted. With --ssh, the run stops, resets, configures and starts the nodes itself.
   risk: destructive
   scope: offline
   estimated: 30m
@@ -18,9 +18,20 @@ vars:
   here: "${state.local.node}"
 timeout: 2d
 preconditions:
-  - { id: stopped, check: service.stopped, recheck: false, hint: "Stop it first: `systemctl stop pgbastion`." }
+  - id: stopped
+    that:
+      any:
+        - { check: service.stopped }
+        - all: [ { value: "${run.ssh}", equals: true }, { path: raft.leader, exists: false } ]
+    message: "the daemon runs on this machine"
+    recheck: false
+    hint: "Stop it first: `systemctl stop pgbastion`."
   - id: members-gone
-    check: members.unreachable
+    that:
+      any:
+        - { check: members.unreachable }
+        - all: [ { value: "${run.ssh}", equals: true }, { check: no_cluster_answers } ]
+    message: "another member answers"
     recheck: false
     hint: "A member answers: with a quorum use the runbook rejoin-node, without one recover-lost-quorum."
   - id: archive-good
@@ -41,14 +52,34 @@ steps:
     confirm:
       type: "${vars.here}"
       message: "A new cluster of one voter, ${vars.here}, is made from ${params.backup}. What happened after that archive is forgotten."
+  - id: stop
+    when: { path: local.daemon_running, equals: true }
+    manual:
+      instructions: "On ${vars.here}: `systemctl stop pgbastion`."
+      remote: [ { run: machine.stop, with: { node: "${vars.here}" } } ]
+      done_when: { check: service.stopped }
+      simulate: [ { path: local.daemon_running, set: false } ]
+    undo: none
   - id: restore
     run: restore.bootstrap
     with: { archive: "${params.backup}", node: "${vars.here}" }
     timeout: 12h
     on_failure: rollback
+  - id: stop-others
+    title: No node may join before it is reset
+    when: { value: "${run.ssh}", equals: true }
+    for_each: { in: { list: "${params.nodes}" }, as: name }
+    steps:
+      - id: stop-other
+        when: { value: "${name}", not_equals: "${vars.here}" }
+        manual:
+          instructions: "On ${name}: `systemctl stop pgbastion`. Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack stop-other`."
+          remote: [ { run: machine.stop, with: { node: "${name}" } } ]
+        undo: none
   - id: start
     manual:
       instructions: "On ${vars.here}: `systemctl start pgbastion`, `systemctl enable pgbastion`."
+      remote: [ { run: machine.start, with: { node: "${vars.here}", enable: true } } ]
       done_when: { path: raft.leader, equals: "${vars.here}" }
       timeout: 30m
       simulate:
@@ -83,6 +114,11 @@ steps:
           instructions: >-
             On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
             configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
+          remote:
+            - { run: machine.stop, with: { node: "${node.name}" } }
+            - { run: machine.reset, with: { node: "${node.name}", unless_member: true } }
+            - { run: machine.join, with: { node: "${node.name}", backup: "${params.backup}" } }
+            - { run: machine.start, with: { node: "${node.name}", enable: true } }
           simulate:
             - { path: "local.members[name=${node.name}].reachable", set: true }
             - { path: "nodes[name=${node.name}].healthy", set: true }

@@ -46,6 +46,7 @@ steps:
       instructions: >-
         On ${params.node}: see that the program of the method finds the backup (for pgBackRest `pgbackrest info`), then
         `systemctl start pgbastion`. `pgbastion status` says how far it is, and why it failed if it does.
+      remote: [ { run: machine.start, with: { node: "${params.node}", enable: true } } ]
       done_when: { path: primary.name, equals: "${params.node}" }
       timeout: 6d
       simulate:

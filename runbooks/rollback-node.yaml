@@ -5,13 +5,15 @@ metadata:
   title: Downgrade pgbastion on one node
   guide: "#rollback-procedure"
   description: >-
-    PostgreSQL keeps running. If the older version cannot read the current Raft state, or that state is damaged, use the runbook
-    rejoin-node instead.
+    PostgreSQL keeps running. It works until `pgbastion upgrade finalize`. With --ssh and binary, the run installs that file and
+    restarts the daemon itself. If the node's Raft state is damaged, use the runbook rejoin-node instead.
   risk: disruptive
   estimated: 5m
 parameters:
   - { name: node, type: node, required: true, prompt: Node to downgrade }
   - { name: to, type: version, required: true, prompt: Version to install }
+  - { name: binary, type: path, prompt: Absolute path of the older .deb or program on this machine }
+  - { name: sha256, type: string, prompt: Expected SHA-256 of that file }
 timeout: 2h
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
@@ -20,8 +22,17 @@ preconditions:
   - id: readable
     check: downgrade.ready
     with: { node: "${params.node}", to: "${params.to}" }
-    hint: "The older version cannot read the state of ${params.node}: install it and use the runbook rejoin-node."
+    hint: "The older version cannot read this cluster's state. See `pgbastion upgrade-check --downgrade --to ${params.to}`."
 steps:
+  - id: check-binary
+    run: upgrade-check
+    with: { to: "${params.to}", binary: "${params.binary}", sha256: "${params.sha256}", downgrade: true }
+    when: { value: "${params.binary}", exists: true }
+    expect:
+      value: "${steps.check-binary.checks}"
+      none:
+        result: { equals: fail }
+        id: { in: [ upgrade.step, upgrade.config_version, upgrade.state_schema, upgrade.protocol, upgrade.postgres_version ] }
   - id: hand-over
     run: raft.transfer
     when: { path: raft.leader, equals: "${params.node}" }
@@ -34,6 +45,9 @@ steps:
   - id: install
     manual:
       instructions: "On ${params.node}: install pgbastion ${params.to}, then `systemctl restart pgbastion`."
+      remote:
+        - { run: machine.install, with: { node: "${params.node}", file: "${params.binary}", sha256: "${params.sha256}" } }
+        - { run: machine.restart, with: { node: "${params.node}" } }
       done_when: { path: "nodes[name=${params.node}].version", equals: "${params.to}" }
       timeout: 1h
       simulate: [ { path: "nodes[name=${params.node}].version", set: "${params.to}" } ]

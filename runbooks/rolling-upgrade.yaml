@@ -4,11 +4,15 @@ metadata:
   name: rolling-upgrade
   title: Upgrade pgbastion node by node while PostgreSQL keeps running
   guide: "#rolling-upgrade-recommended"
+  description: >-
+    With --ssh and binary, the run installs that file on every node and restarts the daemons itself. Nodes can be rolled back until
+    `pgbastion upgrade finalize`.
   risk: disruptive
   estimated: 15m
 parameters:
   - { name: to, type: version, required: true, prompt: Version to install }
-  - { name: binary, type: path, prompt: Absolute path of the new pgbastion binary on this machine }
+  - { name: binary, type: path, prompt: Absolute path of the new .deb or program on this machine }
+  - { name: sha256, type: string, prompt: Expected SHA-256 of that file }
 vars:
   first_primary: "${state.primary.name}"
 timeout: 4h
@@ -26,7 +30,7 @@ preconditions:
     hint: "To install another build of the same version, restart the daemons one by one in the order that `pgbastion upgrade-check` prints."
 steps:
   - id: checklist
-    call: { runbook: pre-upgrade, params: { to: "${params.to}", binary: "${params.binary}" } }
+    call: { runbook: pre-upgrade, params: { to: "${params.to}", binary: "${params.binary}", sha256: "${params.sha256}" } }
   - id: others
     title: Every node but the primary's, the Raft leader last
     for_each:
@@ -43,6 +47,9 @@ steps:
       - id: install
         manual:
           instructions: "On ${node.name}: install pgbastion ${params.to}, then `systemctl restart pgbastion`."
+          remote:
+            - { run: machine.install, with: { node: "${node.name}", file: "${params.binary}", sha256: "${params.sha256}" } }
+            - { run: machine.restart, with: { node: "${node.name}" } }
           done_when: { path: "nodes[name=${node.name}].version", equals: "${params.to}" }
           simulate: [ { path: "nodes[name=${node.name}].version", set: "${params.to}" } ]
           sandbox: [ { run: sandbox.restart, with: { node: "${node.name}", report_version: "${params.to}" } } ]
@@ -61,6 +68,9 @@ steps:
     title: Upgrade the primary's node; its restart hold suppresses failover
     manual:
       instructions: "On ${vars.first_primary}: install pgbastion ${params.to} first, only then `systemctl restart pgbastion`."
+      remote:
+        - { run: machine.install, with: { node: "${vars.first_primary}", file: "${params.binary}", sha256: "${params.sha256}" } }
+        - { run: machine.restart, with: { node: "${vars.first_primary}" } }
       done_when: { path: "nodes[name=${vars.first_primary}].version", equals: "${params.to}" }
       simulate: [ { path: "nodes[name=${vars.first_primary}].version", set: "${params.to}" } ]
       sandbox: [ { run: sandbox.restart, with: { node: "${vars.first_primary}", report_version: "${params.to}" } } ]

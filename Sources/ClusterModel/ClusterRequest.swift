@@ -48,6 +48,7 @@ package enum ClusterRequest: Sendable, Codable, Hashable {
     case beatLock(runID: String)
     case releaseLock(runID: String)
     case recordRun(RunSummary)
+    case appendJournal(JournalChunk)
     /// An entry whose commit proves leadership and quorum, and at whose index every node digests its state; the node that
     /// waits for `id` hands its state out.
     case digestMark(id: String)

@@ -17,6 +17,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case settings([String])
     /// What became of the request with this idempotency key.
     case outcome(RequestID)
+    /// The replicated journal of a run.
+    case journal(runID: String)
     /// The digest of the state at one of the last 16 marks.
     case digestAt(index: UInt64)
 
@@ -31,6 +33,7 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .checkSettings: "pgconfig.check"
         case .settings: "pgconfig.read"
         case .outcome: "request.outcome"
+        case .journal: "runbook.journal"
         case .digestAt: "raft.digest_at"
         }
     }
@@ -50,6 +53,8 @@ package enum InspectionReply: Sendable, Codable, Hashable {
     case settings([SettingFacts])
     /// nil: never heard of it.
     case outcome(RequestOutcome?)
+    /// Empty if the cluster has none.
+    case journal(lines: [String])
 }
 
 /// An entry of the Raft log as an operator may see it: what it does, never its values.

@@ -132,7 +132,7 @@ extension ClusterRequest {
     /// A note about a run or a backup, which no decision reads.
     fileprivate var isOnlyKept: Bool {
         switch self {
-        case .recordBackup, .claimBackup, .beatLock, .recordRun: true
+        case .recordBackup, .claimBackup, .beatLock, .recordRun, .appendJournal: true
         default: false
         }
     }
@@ -142,7 +142,7 @@ extension ClusterCommand {
     /// As `ClusterRequest.isOnlyKept`.
     var isOnlyKept: Bool {
         switch self {
-        case .recordBackup, .claimBackup, .beatLock, .recordRun: true
+        case .recordBackup, .claimBackup, .beatLock, .recordRun, .appendJournal: true
         default: false
         }
     }

@@ -59,7 +59,8 @@ extension BastionNode {
         case .promoteStandby(let lag): promoteStandby(lag, id, m)
         case .resume: resume(id, m)
         case .acceptPrimary(let node, let dead): acceptPrimary(node, assumeDead: dead, id, m)
-        case .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .digestMark: keepRecord(request, id, m)
+        case .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .appendJournal, .digestMark:
+            keepRecord(request, id, m)
         case .reinitialize(let node, let from, let method, let keepOld): reinitialize(node, from, method, keepOld, id, m)
         case .patchPostgresParameters(let version, let set, let unset): patchParameters(version, set: set, unset: unset, id, m)
         case .snapshot, .takeHold: break
@@ -382,6 +383,7 @@ extension ClusterRequest {
         case .beatLock: "runbook.beat"
         case .releaseLock: "runbook.unlock"
         case .recordRun: "runbook.record"
+        case .appendJournal: "runbook.journal"
         case .digestMark: "raft.digest_mark"
         case .plan(let action, _, _): action.name
         case .cancelPlan: "plan.cancel"

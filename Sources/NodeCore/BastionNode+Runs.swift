@@ -20,6 +20,7 @@ extension BastionNode {
             }
             (command, summary) = (.releaseLock(runID: run), "run \(run) has no lock any more")
         case .recordRun(let run): (command, summary) = (.recordRun(run), "recorded")
+        case .appendJournal(let chunk): (command, summary) = (.appendJournal(chunk), "recorded")
         case .digestMark(let mark): (command, summary) = (.digestMark(id: mark), "marked")
         default: return
         }
@@ -54,7 +55,8 @@ extension ClusterRequest {
     /// nor is taking a token back, which may have leaked.
     fileprivate func lockedNodes(primary: NodeName?) -> Set<NodeName>? {
         switch self {
-        case .snapshot, .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .digestMark, .revokeToken:
+        case .snapshot, .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .appendJournal, .digestMark,
+            .revokeToken:
             nil
         case .addPeer(let name, _, _, _), .promotePeer(let name), .removePeer(let name, _), .drain(let name, _), .undrain(let name),
             .fence(let name), .unfence(let name), .tag(let name, _, _), .restart(let name), .releaseHold(let name),

@@ -39,6 +39,7 @@ extension BastionNode {
         case .plan: refusalOfPlans
         case .tag: refusalOfTags
         case .finalizeUpgrade: upgradeReadiness.finalizeRefusal
+        case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
         default: nil
         }
     }
@@ -67,7 +68,7 @@ extension ClusterRequest {
     /// Only these need `versionRefusal`, which costs a turn of the node's event loop.
     package var isNewerThanFirstVersion: Bool {
         switch self {
-        case .plan, .tag, .finalizeUpgrade: true
+        case .plan, .tag, .finalizeUpgrade, .appendJournal: true
         default: false
         }
     }

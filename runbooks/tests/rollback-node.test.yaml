@@ -82,7 +82,7 @@ cases:
   - name: a real daemon is replaced
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    params: { node: node3, to: "1.0.0" }
+    params: { node: node3, to: "1.1.0" }
     expect:
       status: succeeded
       exit: 0

@@ -1,6 +1,5 @@
 import ClusterModel
 import ConfigFiles
-import FoundationEssentials
 import Operations
 import PostgresControl
 

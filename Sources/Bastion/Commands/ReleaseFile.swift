@@ -68,7 +68,8 @@ package struct ReleaseFile: Sendable {
             throw BastionError(.invalidData, "\"\(path)\" does not report its version")
         }
         let version: VersionOutput = try JSONText.decode(VersionOutput.self, from: data)
-        let validated: String = await OutsideProgram.text(program, ["config", "validate", configuration, "-o", "json"], within: timeout) ?? ""
+        let validated: String =
+            await OutsideProgram.text(program, ["config", "validate", configuration, "-o", "json"], within: timeout) ?? ""
         let errors: [String] =
             try validated.isEmpty
             ? [] : OperationEnvelope(parsing: Array(validated.utf8)).data?["errors"]?.elements?.compactMap(\.string) ?? []

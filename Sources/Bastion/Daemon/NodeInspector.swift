@@ -27,6 +27,7 @@ struct NodeInspector: Sendable {
         case .checkSettings(let values): return .problems(try await server().problems(of: values))
         case .settings(let names): return .settings(try await server().settings(names))
         case .outcome(let request): return .outcome(await driver.look { $0.outcome(of: request) })
+        case .journal(let runID): return .journal(lines: await driver.look { $0.state.journal(ofRun: runID) })
         case .digestAt(let index): return .digest(try await digest(at: index))
         }
     }

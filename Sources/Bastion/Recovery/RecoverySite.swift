@@ -76,7 +76,7 @@ package struct RecoverySite: Sendable {
         do throws(BastionError) { return try DirectoryHold(configuration.raft.dataDirectory) } catch { throw asCommandError(error) }
     }
 
-    private var ownAddress: MemberProbe.Address {
+    var ownAddress: MemberProbe.Address {
         .init(name: nil, host: configuration.node.address.text, port: configuration.raft.bindPort.number)
     }
 

@@ -15,11 +15,14 @@ final class LiveWorld: RunWorld {
         var localState: LocalStateReader?
         /// What stands for a person in a sandbox.
         var hands: (any ManualHands)?
+        /// nil unless the operator allowed `--ssh`.
+        var ssh: SSHDestinations?
     }
 
     let means: Means
     private let folder: RunFolder
     private let runID: String
+    private let uploader: JournalUploader
     private var lockRequest: LockRequest?
     private var fencing: UInt64?
     private var heartbeat: Task<Void, Never>?
@@ -33,7 +36,8 @@ final class LiveWorld: RunWorld {
     private(set) var printed: [String: String] = [:]
     private static let maxShownLines: Int = 60
 
-    init(_ means: Means, folder: RunFolder, summary: RunSummary) {
+    init(_ means: Means, folder: RunFolder, summary: RunSummary, journal: Journal = Journal()) {
+        uploader = JournalUploader(journal: journal, daemon: StateFetcher(connect: means.connect), note: means.console.note)
         self.means = means
         self.folder = folder
         self.summary = summary
@@ -46,8 +50,14 @@ final class LiveWorld: RunWorld {
     var signals: [RunSignal] { means.console.signals.all }
     var isInteractive: Bool { means.console.isInteractive }
 
-    func write(_ line: String) throws(RunHalt) {
-        do throws(BastionError) { try folder.write(line) } catch { throw .journal(error) }
+    func write(_ line: String) async throws(RunHalt) {
+        do throws(BastionError) {
+            try folder.write(line)
+            try uploader.append(line: line)
+            if let fencing { try await uploader.upload(fencing: fencing) }
+        } catch {
+            throw .journal(error)
+        }
     }
 
     // MARK: State
@@ -69,8 +79,11 @@ final class LiveWorld: RunWorld {
         let result: Result<JSONValue, BastionError>
         if let hands = means.hands, request.invocation.operation.hasPrefix("sandbox.") {
             result = await hands.perform(request.invocation)
+        } else if MachineOperations.contains(request.invocation.operation) {
+            result = await onMachine(request)
         } else if LocalExecutor.serves(request.invocation.operation) {
-            let local = await means.local.result(of: request.invocation, node: means.hands?.localNode)
+            let invocation = SurvivorReports(directory: folder.path).adding(to: request.invocation)
+            let local = await means.local.result(of: invocation, node: means.hands?.localNode)
             // The other local operations print advice for an operator who works without a runbook.
             if case .success(let output) = local, !request.isMutating || request.invocation.operation.hasPrefix("backup.") {
                 show(text: output.text, of: request)
@@ -89,6 +102,29 @@ final class LiveWorld: RunWorld {
                     isMutating: request.isMutating && !output.saysAlreadySo))
         }
         return result
+    }
+
+    private func onMachine(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
+        guard let ssh = means.ssh else { return .failure(BastionError(.usage, "\(request.invocation.operation) needs --ssh")) }
+        var document = JSONValue.object([])
+        if case .success(let known) = await state(context: request.context) { document = known }
+        defer { cached = nil }
+        let executor = MachineExecutor(
+            destinations: ssh, configurationPath: means.local.configurationPath(nil), directory: folder.path, state: document,
+            initialState: RunEvidence(folder: folder).stateBefore)
+        if executor.restartsThroughDaemon(request.invocation) {
+            let input = JSONValue.record([("node", .optional(request.invocation.text("node"))), ("daemon", .bool(true))])
+            let answer = await invoke("node.restart", input, context: request.context, timeout: request.timeout, key: request.key)
+            if case .success(let output) = answer { show(text: output["summary"]?.string ?? "", of: request) }
+            return answer
+        }
+        do throws(BastionError) {
+            let output = try await executor.perform(request.invocation, timeout: request.timeout)
+            show(text: output["output"]?.string ?? "", of: request)
+            return .success(output)
+        } catch {
+            return .failure(error)
+        }
     }
 
     private func show(data: JSONValue, of request: StepRequest) {
@@ -136,7 +172,9 @@ final class LiveWorld: RunWorld {
     }
 
     func outcome(of request: StepRequest) async -> KeyOutcome {
-        if LocalExecutor.serves(request.invocation.operation) || request.invocation.operation.hasPrefix("sandbox.") { return .unknown }
+        guard Catalogue.operation(named: request.invocation.operation) != nil, !LocalExecutor.serves(request.invocation.operation) else {
+            return .unknown
+        }
         guard let key = RunKey.wire(request.key) else { return .unknown }
         let asked = await invoke(
             "run.outcome", .record([("key", .string(key.rawValue))]), context: request.context, timeout: .seconds(10))
@@ -172,6 +210,7 @@ final class LiveWorld: RunWorld {
 
     func begin(_ work: ManualWork) async -> Result<Void, BastionError> {
         cached = nil
+        if work.isDone { return .success(()) }
         // Recorded before the instructions are shown: from then on the lock admits the operator's commands.
         pendingInstructions = work.instructions
         await record()
@@ -249,6 +288,8 @@ final class LiveWorld: RunWorld {
             summary.step = step.path
             console.note(
                 "\(step.phase == .step ? "" : "\(step.phase.rawValue) ")\(step.path)\(step.item.map { "[\($0)]" } ?? ""): \(title)")
+        case .ended(let step) where step.phase == .remote:
+            if step.outcome != "succeeded" { console.note("  \(step.outcome): \(VisibleText.line(step.message))") }
         case .ended(let step):
             pendingInstructions = nil
             summary.steps.append("\(step.path)\(step.item.map { "/\($0)" } ?? "") \(step.outcome)")
@@ -258,7 +299,8 @@ final class LiveWorld: RunWorld {
                 console.note("\(start)\(step.outcome)\(step.message.isEmpty ? "" : ": \(VisibleText.line(step.message))")")
             }
             await record()
-        case .waiting, .note: break
+        case .note(let text): console.note(VisibleText.line(text))
+        case .waiting: break
         case .finished(let result):
             if result.status != .held { pendingInstructions = nil }
             summary.status = result.status.rawValue

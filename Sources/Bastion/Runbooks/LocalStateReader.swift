@@ -21,7 +21,14 @@ struct LocalStateReader: Sendable {
         let local = await read()
         var document: JSONValue
         switch answer {
-        case .success(let told): document = told
+        case .success(let told):
+            document = told
+            // A daemon that belongs to no cluster has no backup catalogue.
+            if told.value(at: ["cluster", "id"])?.string == nil, let now = told["captured_at"]?.string,
+                let standing = await archives.backupStanding(now: now)
+            {
+                document.setMember("backup", standing)
+            }
         case .failure(let error):
             guard let name = NodeName(local["node"]?.string ?? "") ?? NodeName("localhost") else { return .failure(error) }
             var view = ClusterView(node: name, clusterName: clusterName, version: BuildInformation.version)

@@ -14,6 +14,10 @@ struct RunEvidence {
     func saveStart(order: RunOrder, state: JSONValue, reviewedPlan: JSONValue?) throws(BastionError) {
         try save(state.bytes, as: "state-before.json")
         if let reviewedPlan { try save(reviewedPlan.bytes, as: "plan.json") }
+        try saveRunbooks(of: order)
+    }
+
+    func saveRunbooks(of order: RunOrder) throws(BastionError) {
         for runbook in [order.main] + order.calledNames.compactMap({ order.library[$0] }) {
             try save(runbook.source, as: "\(runbook.name).yaml")
         }
@@ -23,6 +27,12 @@ struct RunEvidence {
     func saveEnd(report: RunReport, state: JSONValue?) throws(BastionError) {
         try save(report.json.bytes, as: "report.json")
         if let state { try save(state.bytes, as: "state-after.json") } else { TextFiles.removeTree("\(folder.path)/state-after.json") }
+    }
+
+    /// nil for a run that began on another machine, or with an earlier version.
+    var stateBefore: JSONValue? {
+        guard let text = read("state-before.json") else { return nil }
+        do throws(BastionError) { return try JSONParser.parse(Array(text.utf8)) } catch { return nil }
     }
 
     private func save(_ bytes: [UInt8], as name: String) throws(BastionError) {
@@ -72,9 +82,9 @@ struct RunEvidence {
             let file = try RunbookFiles.sources.file("\(folder.path)/\(name)")
             if let runbook = file.runbook { library[runbook.name] = LoadedRunbook(runbook: runbook, sha256: SHA256.hex(file.bytes)) }
         }
-        guard let main = library[memory.runbook], let state = read("state-before.json") else { return nil }
+        guard let main = library[memory.runbook], let state = stateBefore else { return nil }
         var order = RunOrder(runID: memory.runID, main: main, library: library, params: memory.params, user: memory.user, host: "")
         order.overrides = memory.overrides
-        return try await RunPlan.make(order, state: try JSONParser.parse(Array(state.utf8)))
+        return try await RunPlan.make(order, state: state)
     }
 }

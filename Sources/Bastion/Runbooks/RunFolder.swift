@@ -80,6 +80,18 @@ package final class RunFolder {
         }
     }
 
+    /// Replaces the journal with the cluster's, and keeps the old one beside it. After a crash in between, the cluster's is still newer.
+    func replaceJournal(text: String) throws(BastionError) {
+        if let old = TextFiles.read("\(path)/journal.jsonl"), !old.isEmpty {
+            try TextFiles.write(old, to: "\(path)/journal.superseded.jsonl")
+            adopt(file: "journal.superseded.jsonl")
+        }
+        guard ftruncate(descriptor, 0) == 0 else {
+            throw BastionError(.io, "the journal in \"\(path)\" cannot be replaced", detail: String(cString: strerror(errno)))
+        }
+        try write(String(text.dropLast()))
+    }
+
     /// Durable when it returns.
     func write(_ line: String) throws(BastionError) {
         let bytes = Array((line + "\n").utf8)

@@ -12,6 +12,8 @@ package struct RunbookRunner: Sendable {
     /// A way to the daemons of a context; nil: those the command addresses.
     package var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
     package var library: [String: LoadedRunbook]
+    /// Set by `--ssh`: manual steps run their remote operations.
+    package var ssh: SSHDestinations?
     var hands: (any ManualHands)?
     /// Of the node on which offline operations are carried out, when it is not this machine's own.
     var siteConfiguration: String?
@@ -95,7 +97,7 @@ package struct RunbookRunner: Sendable {
         let state = try await liveState(runbook)
         var order = try order(runbook, runID: newRunID(runbook.name), given: given, state: state)
         if let plan = options.plan {
-            let differences = RunPlan.differences(plan: plan, runbook: runbook, state: state, params: order.params)
+            let differences = RunPlan.differences(plan: plan, runbook: runbook, state: state, params: order.params, usesSSH: order.usesSSH)
             guard differences.isEmpty else {
                 throw BastionError(
                     .preconditionFailed, "the plan no longer fits", detail: differences.map(\.text).joined(separator: "\n"),
@@ -126,7 +128,9 @@ package struct RunbookRunner: Sendable {
         _ runbook: LoadedRunbook, runID: String, given: [String: JSONValue], state: JSONValue
     ) throws(BastionError) -> RunOrder {
         let params = try ParameterValues.resolve(runbook.runbook, given: given, state: state)
-        return RunOrder(runID: runID, main: runbook, library: library, params: params, user: user, host: RunbookRunner.hostName())
+        var order = RunOrder(runID: runID, main: runbook, library: library, params: params, user: user, host: RunbookRunner.hostName())
+        order.usesSSH = ssh != nil
+        return order
     }
 
     /// Asks for required parameters that were not given.
@@ -146,28 +150,39 @@ package struct RunbookRunner: Sendable {
     // MARK: Going on
 
     package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
-        let folder = try await existingFolder(of: runID)
-        var order = try RunContinuation(journal: try RunFolder.journal(root, runID))
+        let found = try await locator.find(runID: runID)
+        var order = try RunContinuation(journal: found.journal)
             .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
         order.allowsExec = allowsExec
-        return try await carryOut(order, in: folder)
+        order.usesSSH = ssh != nil
+        if let text = found.clusterText {
+            try await confirmTakeover(of: order)
+            try found.folder.replaceJournal(text: text)
+            try RunEvidence(folder: found.folder).saveRunbooks(of: order)
+        }
+        if case .resume = mode, order.beganWithSSH, !order.usesSSH {
+            console.note("note: without --ssh the remaining remote steps are manual")
+        }
+        return try await carryOut(order, in: found.folder)
+    }
+
+    /// Whoever has an API token can write a journal, so its parameters are shown before they decide what runs on a machine.
+    private func confirmTakeover(of order: RunOrder) async throws(BastionError) {
+        let params = order.params.sorted { $0.key < $1.key }.filter { !$0.value.isNull }.map { " \($0.key)=\($0.value.plainText)" }
+        console.note(VisibleText.line("taking over the run of \(order.memory.user): \(order.main.name)\(params.joined())"))
+        guard order.usesSSH || order.allowsExec else { return }
+        guard await console.answer(.confirm(step: "takeover", message: "Run programs with these parameters?", type: nil)) == .yes else {
+            throw BastionError(.notConfirmed, "not confirmed; nothing was done", hint: "check the parameters, then pass --yes")
+        }
     }
 
     package func export(_ runID: String, to path: String) async throws(BastionError) -> OperationResult {
-        try await RunEvidence(folder: try await existingFolder(of: runID)).export(journal: try RunFolder.journal(root, runID), to: path)
+        let found = try await locator.find(runID: runID)
+        if let text = found.clusterText { try found.folder.replaceJournal(text: text) }
+        return try await RunEvidence(folder: found.folder).export(journal: found.journal, to: path)
     }
 
-    /// Locks a run's folder. If another machine or user has it, the error says which.
-    private func existingFolder(of runID: String) async throws(BastionError) -> RunFolder {
-        if !RunFolder.runs(root).contains(runID), let run = try await history().first(where: { $0.id == runID }) {
-            throw BastionError(
-                .notFound, "the journal of run \"\(runID)\" is not in \"\(root)\"", detail: "The run belongs to \(run.user).",
-                hint: "run this command there; if that machine is lost, release the lock with `pgbastion runbook unlock \(runID)`")
-        }
-        // Throws for an unknown run, whose folder must not be created.
-        _ = try RunFolder.journal(root, runID)
-        return try RunFolder(root: root, run: runID)
-    }
+    private var locator: RunLocator { RunLocator(root: root, daemon: StateFetcher(connect: connect)) }
 
     // MARK: One run
 
@@ -175,23 +190,24 @@ package struct RunbookRunner: Sendable {
         var summary = RunSummary(
             id: order.runID, runbook: order.main.name, sha256: order.main.sha256, status: RunStatus.planned.rawValue,
             user: "\(order.user)@\(order.host)", startedAt: order.memory.startedAt > 0 ? order.memory.startedAt : wallClockMilliseconds())
-        summary.params = Dictionary(order.params.map { ($0.key, $0.value.plainText) }) { first, _ in first }
+        summary.params = Redactor().redact(settings: order.params.mapValues(\.plainText))
         summary.steps = order.memory.stepSummaries
         let means = LiveWorld.Means(
             connect: connect, local: localExecutor(siteConfiguration ?? configurationPath), console: console,
-            localState: localReader(for: order.main), hands: hands)
-        let world = LiveWorld(means, folder: folder, summary: summary)
+            localState: localReader(for: order.main), hands: hands, ssh: ssh)
+        let world = LiveWorld(means, folder: folder, summary: summary, journal: order.journal)
+        let resume = "pgbastion runbook resume \(order.runID)\(ssh?.options ?? "")"
         console.note("run \(order.runID); its journal is in \(folder.path)")
         let engine = RunEngine(order: order, world: world)
         let result: RunResult
         do throws(RunHalt) { result = try await engine.run() } catch {
             if case .journal(let failure) = error { throw failure }
-            throw BastionError(.interrupted, "the run stopped", hint: "go on with `pgbastion runbook resume \(order.runID)`")
+            throw BastionError(.interrupted, "the run stopped", hint: "go on with `\(resume)`")
         }
         if [.held, .interrupted].contains(result.status) {
-            console.note("continue with `pgbastion runbook resume \(order.runID)`, or end the run with `rollback` or `abort`")
+            console.note("continue with `\(resume)`, or end the run with `rollback` or `abort`")
         } else if RunContinuation(journal: engine.journal).isRetryable {
-            console.note("after fixing the cause, retry with `pgbastion runbook resume \(order.runID) --retry-step`")
+            console.note("after fixing the cause, retry with `\(resume) --retry-step`")
         }
         var final: JSONValue?
         if case .success(let state) = await world.state(context: nil) { final = state }

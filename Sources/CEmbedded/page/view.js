@@ -189,7 +189,7 @@ function showRuns(data) {
         make('b', {}, 'Runbook ' + lock.runbook + (lock.node ? ' on ' + lock.node : '')),
         make('span', { class: 'soft' }, 'by ' + lock.holder + ' · began ' + clock(lock.started_at) + ' · ' + lock.run_id)),
       make('ol', { class: 'steps' }, ...run.steps.map(step => make('li', {}, step)), run.step ? make('li', { class: 'now' }, run.step) : null),
-      make('p', { class: 'soft' }, live ? run.message || '' : 'its program does not answer: pgbastion runbook unlock ' + lock.run_id));
+      make('p', { class: 'soft' }, live ? run.message || '' : 'its program does not answer: continue it with `runbook resume`, or pgbastion runbook unlock ' + lock.run_id));
   }));
   const ended = data.runs.filter(row => !data.locks.some(lock => lock.run_id === row.id));
   byId('runs-panel').hidden = ended.length === 0;

@@ -92,8 +92,9 @@ extension ManualPages {
         ("assert: { that, message }", "looks once"),
         ("confirm: { message, type }", "asks y/N, or for the text of type"),
         (
-            "manual: { instructions, exec, done_when, timeout, simulate, sandbox }",
-            "work of a person: waits for done_when, or for pgbastion runbook resume RUN --ack ID"
+            "manual: { instructions, exec, remote, done_when, timeout, simulate, sandbox }",
+            "work of a person: waits for done_when, or for pgbastion runbook resume RUN --ack ID. With --ssh, the machine.* "
+                + "operations in remote do the work instead"
         ),
         (
             "for_each: { in, as, order, serial, max_failures, between }, steps: [...]",
@@ -102,7 +103,8 @@ extension ManualPages {
         ("call: { runbook, params }", "another runbook under the same lock, at most three deep"),
     ]
     private static let references = [
-        "${params.NAME}, ${vars.NAME}, ${steps.ID.FIELD}, ${state.PATH}, ${run.id}, and the variable of a for_each. They are filled in "
+        "${params.NAME}, ${vars.NAME}, ${steps.ID.FIELD}, ${state.PATH}, ${run.id}, ${run.ssh}, and the variable of a for_each. "
+            + "They are filled in "
             + "after the file was understood: a value never becomes syntax. $${ is a literal ${.",
         "state is the document at the moment of use; in vars it is the one at the start.",
     ]

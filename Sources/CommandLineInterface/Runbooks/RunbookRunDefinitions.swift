@@ -19,6 +19,11 @@ extension OperationDefinition {
     )
     private static let allowExec: ParameterDefinition = ParameterDefinition(
         name: "allow_exec", kind: .flag, help: "let manual steps run their `exec` programs")
+    private static let ssh: ParameterDefinition = ParameterDefinition(
+        name: "ssh", kind: .flag, help: "do manual steps on the nodes, as root, through ssh")
+    private static let sshHost: ParameterDefinition = ParameterDefinition(
+        name: "ssh_host", kind: .textList, help: "NODE=DESTINATION, or a pattern with {node} or {address}; may be repeated",
+        example: "admin@{node}")
     private static let failOnFindings: ParameterDefinition = ParameterDefinition(
         name: "fail_on_findings", kind: .flag, help: "exit with status 2 if the run succeeds but has findings")
     private static let runID = ParameterDefinition(name: "run", kind: .text, help: "id of the run", isRequired: true, position: 0)
@@ -35,7 +40,7 @@ extension OperationDefinition {
             ParameterDefinition(
                 name: "state", kind: .text, help: "live, a file, or builtin:NAME", defaultText: "live", example: "builtin:healthy-3"),
             ParameterDefinition(name: "out", kind: .text, help: "write the plan to this file, for `runbook run --plan`"),
-            ParameterDefinition(name: "timestamps", kind: .flag, help: "with times"), runbookDirectory,
+            ParameterDefinition(name: "timestamps", kind: .flag, help: "with times"), ssh, runbookDirectory,
         ],
         examples: [
             "pgbastion runbook plan switchover -p target=node2",
@@ -57,7 +62,7 @@ extension OperationDefinition {
             ParameterDefinition(name: "override", kind: .textList, help: "skip this precondition"),
             ParameterDefinition(name: "from", kind: .text, help: "begin at this step; preconditions still count"),
             ParameterDefinition(name: "only", kind: .text, help: "only this step; preconditions still count"),
-            allowExec, failOnFindings, report,
+            ssh, sshHost, allowExec, failOnFindings, report,
             ParameterDefinition(name: "sandbox", kind: .flag, help: "on a throw-away cluster"),
             ParameterDefinition(name: "keep", kind: .flag, help: "with --sandbox: leave it running"), runbookDirectory,
         ],
@@ -71,14 +76,14 @@ extension OperationDefinition {
     package static let runbookResume = OperationDefinition.local(
         "runbook.resume", "continue a run after its last completed step",
         discussion: """
-            Steps that `always` or a rollback reverted run again first. A failed run needs --retry-step or --skip-step. Run this on
-            the machine that has the run's journal.
+            Steps that `always` or a rollback reverted run again first. A failed run needs --retry-step or --skip-step. It works on
+            any node. Pass --ssh again if the run had it.
             """,
         parameters: [
             runID, ParameterDefinition(name: "retry_step", kind: .flag, help: "retry the step that failed or whose outcome is unknown"),
             ParameterDefinition(name: "skip_step", kind: .flag, help: "skip that step instead"),
             ParameterDefinition(name: "ack", kind: .text, help: "acknowledge the waiting manual step: STEP, or STEP/ITEM in a loop"),
-            allowExec, failOnFindings,
+            ssh, sshHost, allowExec, failOnFindings,
             ParameterDefinition(name: "accept_changes", kind: .flag, help: "continue even if the runbook has changed"), yes, confirm,
             report,
             runbookDirectory,
@@ -108,7 +113,7 @@ extension OperationDefinition {
         "runbook.export", "write a finished run to a checksummed archive",
         discussion: """
             The tar.gz contains the runbooks, plan, journal, report, the cluster state before and after, and SHA256SUMS. Run this
-            on the machine that has the run's journal.
+            on the machine where the run ended.
             """,
         parameters: [runID, ParameterDefinition(name: "out", kind: .text, help: "file to create; default RUN.tar.gz")],
         examples: ["pgbastion runbook export 20260217T020000Z-switchover-1a2b --out change-4711.tar.gz"],

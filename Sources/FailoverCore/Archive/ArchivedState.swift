@@ -20,6 +20,7 @@ package struct ArchivedState: Sendable, Hashable {
     package init(_ state: ClusterState) throws {
         var state = state
         state.authority = nil
+        state.journals = nil
         guard let fields = try TreeEncoder.encode(state).fields else { throw ArchivedState.problem("a state is an object") }
         sections = ArchivedState.empty
         for (field, value) in fields { place(value, at: ArchivedState.layout[field] ?? .within("cluster", field)) }

@@ -133,6 +133,7 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     case notePlan(id: String, PlanNote)
     /// Ends the rollback window. Proposed on an operator's request, once every member supports `level`.
     case finalizeUpgrade(level: UInt32)
+    case appendJournal(JournalChunk)
 }
 
 /// The content of `AssignPrimary`.

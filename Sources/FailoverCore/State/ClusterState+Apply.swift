@@ -159,6 +159,7 @@ extension ClusterState {
         case .beatLock(let run): try beatLock(run, at: entry.wallTime)
         case .releaseLock(let run): locks?.removeAll { $0.runID == run }
         case .recordRun(let summary): recordRun(summary)
+        case .appendJournal(let chunk): try appendJournal(chunk)
         case .digestMark: break
         case .clearBarrier(let node, let mark): try clearBarrier(node, mark)
         case .acceptPrimary(let node, let memberID): try acceptPrimary(node, memberID, at: entry.wallTime)

@@ -35,7 +35,7 @@ extension ClusterCommand {
     /// Book-keeping of runs and backups, which decides nothing.
     fileprivate var isNote: Bool {
         switch self {
-        case .recordBackup, .claimBackup, .beatLock, .recordRun, .digestMark: true
+        case .recordBackup, .claimBackup, .beatLock, .recordRun, .appendJournal, .digestMark: true
         default: false
         }
     }

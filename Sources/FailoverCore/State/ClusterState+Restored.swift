@@ -113,6 +113,7 @@ extension ClusterState {
 
     private mutating func clearPermissions() {
         locks = nil
+        journals = nil
         hold = nil
         backupClaims = nil
         idempotency = []

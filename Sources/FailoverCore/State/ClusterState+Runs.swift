@@ -40,6 +40,7 @@ extension ClusterState {
         if let i = all.firstIndex(where: { $0.id == summary.id }) { all[i] = summary } else { all.append(summary) }
         all.keepNewest(Caps.runs)
         runs = all
+        deleteJournal(ifClosed: summary)
     }
 
     /// The lock that makes the leader refuse a request, if any.
@@ -112,7 +113,7 @@ extension ClusterCommand {
     var lockedNodes: Set<NodeName>? {
         switch self {
         case .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .digestMark, .appendDecision,
-            .revokeToken, .initCluster, .notePlan:
+            .revokeToken, .initCluster, .notePlan, .appendJournal:
             nil
         case .registerNode(let record): [record.name]
         case .removeNode(let name, _): [name]

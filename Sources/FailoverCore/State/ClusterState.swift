@@ -46,6 +46,8 @@ package struct ClusterState: Sendable, Codable, Hashable {
     package var locks: [RunLock]?
     /// Runs of runbooks, oldest first.
     package var runs: [RunSummary]?
+    /// Least recently written first; nil below `FeatureLevel.journals`.
+    package var journals: [RunJournal]?
     /// Who signs the nodes' certificates; nil until every member has proven the cluster's secret, and after a restore.
     package var authority: ClusterAuthority?
     package var encryption: ReplicationEncryption?
@@ -71,6 +73,8 @@ package struct ClusterState: Sendable, Codable, Hashable {
         package static let backupClaims = 64
         package static let locks = 16
         package static let runs = 100
+        package static let journals: Int = locks
+        package static let journalBytes: Int = 512 << 10
         package static let openPlans = 16
         package static let plans = 64
         package static let authorityBytes = 16 << 10

@@ -22,6 +22,7 @@ extension ClusterCommand {
         case .raiseFeatures, .requirePrograms, .finalizeUpgrade: FeatureLevel.first
         case .setAuthority, .encryptReplication: FeatureLevel.proof
         case .setFileTags, .tagNode, .addPlan, .notePlan: FeatureLevel.plans
+        case .appendJournal: FeatureLevel.journals
         }
     }
 }

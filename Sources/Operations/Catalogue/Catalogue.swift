@@ -20,7 +20,8 @@ package enum Catalogue {
         PgconfigGetOperation.self, PgconfigSetOperation.self, PgconfigUnsetOperation.self, PgconfigDiffOperation.self,
         PgconfigPendingRestartOperation.self, StateExportOperation.self, AuditListOperation.self, AuditVerifyOperation.self,
         VIPStatusOperation.self, VIPReassertOperation.self,
-        UpgradeCheckOperation.self, UpgradeFinalizeOperation.self, DoctorOperation.self, ConfigDiffOperation.self, ConfigReloadOperation.self,
+        UpgradeCheckOperation.self, UpgradeFinalizeOperation.self, DoctorOperation.self, ConfigDiffOperation.self,
+        ConfigReloadOperation.self,
         TokenCreateOperation.self, TokenListOperation.self, TokenRotateOperation.self, TokenRevokeOperation.self,
     ]
 
@@ -30,6 +31,7 @@ package enum Catalogue {
     package static let hidden: [AnyOperation] = [
         AnyOperation(RunLockOperation.self), AnyOperation(RunBeatOperation.self), AnyOperation(RunReleaseOperation.self),
         AnyOperation(RunRecordOperation.self), AnyOperation(RunListOperation.self), AnyOperation(RunOutcomeOperation.self),
+        AnyOperation(RunAppendOperation.self), AnyOperation(RunJournalOperation.self),
         AnyOperation(BackupRecordsOperation.self), AnyOperation(BackupOnNodeOperation.self),
     ]
 

@@ -100,6 +100,8 @@ package struct StatusOutput: OperationOutput {
     @Nullable package var operation: OperationRow?
     /// Changes that begin later; null when there are none.
     @Nullable package var planned: [PlanRow]? = nil
+    /// Runs of runbooks that need an operator; absent when there are none.
+    package var waitingRuns: [WaitingRun]?
     /// The newest good backup of the cluster's state; null when none is known.
     @Nullable package var backup: Backup?
     /// null when no node was recently restored from a data backup.
@@ -137,6 +139,8 @@ package struct StatusOutput: OperationOutput {
         operation = view.operation.map(OperationRow.init)
         let open = view.planRows.filter { $0.endedAt == nil }
         planned = open.isEmpty ? nil : open
+        let waiting = WaitingRun.all(in: view)
+        waitingRuns = waiting.isEmpty ? nil : waiting
         let standing = BackupStanding(view)
         backup = standing.last.flatMap { record in standing.age(record).map { Backup(id: record.id, ageSeconds: $0) } }
         let restored = view.nodes.compactMap { Recovery(node: $0.name, job: $0.job) }
@@ -203,6 +207,7 @@ extension StatusOutput {
         if staleSeconds > 0 { lines.append("no contact with a leader for \(DecimalText.age(staleSeconds))") }
         if let operation { lines.append(operation.progressLine) }
         lines += (planned ?? []).map(\.statusLine)
+        lines += (waitingRuns ?? []).map(\.statusLine)
         lines.append(table)
         lines += (recoveries ?? []).map { "\($0.node) \($0.summary)" }
         // What keeps a single server from running or following, in its own words.

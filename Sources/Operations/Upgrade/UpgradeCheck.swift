@@ -26,7 +26,8 @@ package enum UpgradeCheckOperation: CatalogueOperation {
         parameters: [
             ParameterDefinition(name: "to", kind: .text, help: "version to go to", example: "1.1.0"),
             ParameterDefinition(
-                name: "binary", kind: .text, help: "program or .deb of that version on this machine; it is run with `version` and `config validate`",
+                name: "binary", kind: .text,
+                help: "program or .deb of that version on this machine; it is run with `version` and `config validate`",
                 example: "/tmp/pgbastion-1.1.0"),
             ParameterDefinition(name: "sha256", kind: .text, help: "refuse to run --binary unless the file has this SHA-256"),
             ParameterDefinition(

@@ -76,7 +76,9 @@ package enum RunbookMarkdown {
         case .confirm(let message, let type):
             "asks: \(message?.source ?? "Go on?")" + (type.map { " `\($0.source)` must be typed." } ?? "")
         case .manual(let manual):
-            "by hand: \(manual.instructions.source)" + (manual.doneWhen.map { " Done when \(ConditionText.text($0))." } ?? "")
+            "by hand: \(manual.instructions.source)"
+                + (manual.remote.isEmpty ? "" : " With `--ssh`: \(manual.remote.map { text($0) }.joined(separator: ", ")).")
+                + (manual.doneWhen.map { " Done when \(ConditionText.text($0))." } ?? "")
         case .forEach(let loop):
             switch loop.items {
             case .nodes(let filter): "for each node with \(ConditionText.text(filter)):"

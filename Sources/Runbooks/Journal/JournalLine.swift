@@ -69,7 +69,8 @@ package struct Journal: Sendable, Hashable {
         return journal
     }
 
-    private mutating func take(_ text: String) throws(BastionError) {
+    /// Adds a line that was written elsewhere, checking its form and hash.
+    package mutating func take(_ text: String) throws(BastionError) {
         let value = try JSONParser.parse(Array(text.utf8))
         guard let name = value["kind"]?.string, let kind = JournalLine.Kind(rawValue: name) else {
             throw BastionError(.corrupt, "unknown kind of line")

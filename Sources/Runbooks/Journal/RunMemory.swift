@@ -108,12 +108,18 @@ package struct RunMemory: Sendable, Hashable {
 
     private mutating func begin(_ line: JournalLine) {
         let key = line["key"]?.string ?? ""
+        if steps[key]?.isEnded == true {
+            // A manual step that is tried again repeats all of its remote operations.
+            let remote = order.filter { $0.hasPrefix(RemoteSteps.keyPrefix(of: key)) }
+            for old in remote { steps[old] = nil }
+            order.removeAll { remote.contains($0) }
+        }
         steps[key] = Step(
             outcome: "", output: .null, message: "", isEnded: false, arguments: line["args"] ?? .null, effect: .null,
             startedAt: line["at"]?.integer ?? 0, endedAt: 0, attempts: Int(line["attempt"]?.integer ?? 1),
             kind: line["step_kind"]?.string ?? "", operation: line["operation"]?.string, path: line["id"]?.string ?? "",
             item: line["item"]?.string, context: line["context"]?.string)
-        guard !key.hasPrefix("always."), !key.hasPrefix("undo.") else { return }
+        guard !key.hasPrefix("always."), !key.hasPrefix("undo."), !key.hasPrefix("remote.") else { return }
         lastStartedKey = key
         if steps[key]?.kind == "manual" { lastManualKey = key }
     }
@@ -139,7 +145,9 @@ package struct RunMemory: Sendable, Hashable {
     }
 
     /// The steps that have ended, in order, as `RunSummary` lists them.
-    package var stepSummaries: [String] { order.compactMap { key in steps[key].map { "\(key) \($0.outcome)" } } }
+    package var stepSummaries: [String] {
+        order.filter { !$0.hasPrefix("remote.") }.compactMap { key in steps[key].map { "\(key) \($0.outcome)" } }
+    }
 
     /// A line the engine has just written.
     mutating func note(_ line: JournalLine) { take(line) }

@@ -52,7 +52,8 @@ struct LintRules {
         switch step.kind {
         case .run(let call): vocabulary.entry(named: call.operation.value)?.risk(call.arguments) ?? .reads
         case .call(let call): environment.runbooks[call.runbook.value]?.metadata.risk.value ?? .reads
-        case .manual: .reversible
+        case .manual(let manual):
+            max(.reversible, manual.remote.compactMap { vocabulary.entry(named: $0.operation.value)?.risk($0.arguments) }.max() ?? .reads)
         default: .reads
         }
     }
@@ -95,7 +96,7 @@ struct LintRules {
             return
         }
         // A person's work is as risky as the author says, but it is no read.
-        if case .manual = worst.kind, runbook.metadata.risk.value != .reads { return }
+        if case .manual(let manual) = worst.kind, manual.remote.isEmpty, runbook.metadata.risk.value != .reads { return }
         findings.note(
             .riskTooLow, at: runbook.metadata.risk.at,
             "`risk` is \(runbook.metadata.risk.value.runbookName), but step '\(worst.id.value)' is \(risk(worst).runbookName)",
@@ -118,7 +119,7 @@ struct LintRules {
         var isConfirmed = false
         for step in runbook.steps.flatMap(\.withInner) {
             if case .confirm(_, let type) = step.kind, type != nil { isConfirmed = true }
-            guard case .run = step.kind, risk(step) == .destructive, !isConfirmed else { continue }
+            guard !step.kind.isContainer, risk(step) == .destructive, !isConfirmed else { continue }
             findings.note(
                 .destructiveWithoutConfirm, at: step.id.at, "step '\(step.id.value)' is destructive and no typed confirm stands before it",
                 help: "put a step confirm: { type: ..., message: ... } before it")

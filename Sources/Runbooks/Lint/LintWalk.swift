@@ -82,6 +82,7 @@ struct LintWalk {
             }
         }
         for call in manual.sandbox { check(call, isSandbox: true) }
+        for call in manual.remote { check(call, isSandbox: false, isRemote: true) }
     }
 
     private mutating func check(_ each: ForEach) {
@@ -134,13 +135,13 @@ struct LintWalk {
 
     // MARK: Operations and checks
 
-    private func check(_ call: OperationCall, isSandbox: Bool) {
+    private func check(_ call: OperationCall, isSandbox: Bool, isRemote: Bool = false) {
         let vocabulary = OperationVocabulary.standard
         let name = call.operation.value
         guard let entry = vocabulary.entry(named: name) else {
             check(references: call.arguments.flatMap(\.value.references))
             let canonical = vocabulary.canonical(name)
-            let candidates = vocabulary.names.filter { $0.hasPrefix("sandbox.") == isSandbox }
+            let candidates = vocabulary.names.filter { $0.hasPrefix("sandbox.") == isSandbox && MachineOperations.contains($0) == isRemote }
             findings.note(
                 .unknownOperation, at: call.operation.at,
                 canonical == nil
@@ -152,6 +153,10 @@ struct LintWalk {
             findings.note(
                 .sandboxOutside, at: call.operation.at,
                 isSandbox ? "'\(name)' is no operation of the sandbox" : "'\(name)' is allowed only in `sandbox` and `setup`")
+        } else if MachineOperations.contains(name) != isRemote {
+            findings.note(
+                .unknownOperation, at: call.operation.at,
+                isRemote ? "'\(name)' is not a machine.* operation" : "'\(name)' is allowed only in the `remote` list of a manual step")
         }
         check(call.arguments, of: "operation '\(name)'", entry.definition.parameters, at: call.operation.at)
     }

@@ -24,7 +24,7 @@ enum ReferenceCollector {
         case .confirm(let message, let type): (message?.references ?? []) + (type?.references ?? [])
         case .manual(let manual):
             manual.instructions.references + manual.exec.flatMap(\.references) + (manual.doneWhen.map(of) ?? [])
-                + manual.simulate.flatMap(of) + manual.sandbox.flatMap { $0.arguments.flatMap(\.value.references) }
+                + manual.simulate.flatMap(of) + (manual.sandbox + manual.remote).flatMap { $0.arguments.flatMap(\.value.references) }
         case .forEach(let loop): of(loop)
         case .call(let call): call.params.flatMap(\.value.references)
         }

@@ -99,6 +99,8 @@ package struct Manual: Sendable, Hashable {
     package var instructions: Template
     /// Run directly, never through a shell; needs capability `exec`.
     package var exec: [Template] = []
+    /// The same work as `machine.*` operations, which replace the person when the run has `--ssh`.
+    package var remote: [OperationCall] = []
     package var doneWhen: Condition?
     package var timeout: DurationValue?
     /// What the work changes in the state document, for plans and simulated runs.

@@ -38,10 +38,12 @@ extension RunPlan {
         let item = value["item"]?.string.map { "[\($0)]" } ?? ""
         let name = "\(value["id"]?.string ?? "")\(item)"
         if value["skipped"] == .bool(true) { return ["  skip    \(name)"] }
-        let what = value["operation"]?.string ?? value["kind"]?.string ?? ""
+        let remote = value["remote"]?.elements ?? []
+        let what = !remote.isEmpty ? "on the node, as root (--ssh)" : value["operation"]?.string ?? value["kind"]?.string ?? ""
         let args = (value["args"]?.members ?? []).map { "\($0.name)=\($0.value.plainText)" }.joined(separator: " ")
         let mark = value["point_of_no_return"] == .bool(true) ? "  (point of no return)" : ""
         var lines = ["  \(name)  \(what)\(args.isEmpty ? "" : " \(args)")\(mark)"]
+        lines += remote.map { "          " + OperationInvocation($0["operation"]?.string ?? "", $0["args"] ?? .null).summary }
         for change in value["changes"]?.elements ?? [] { lines.append("          \(RunPlan.change(change))") }
         for check in value["checks"]?.elements ?? [] where check["status"] != .string("pass") {
             lines.append("          \(check["status"]?.string ?? "") \(check["id"]?.string ?? ""): \(check["message"]?.string ?? "")")

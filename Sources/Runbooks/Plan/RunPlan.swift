@@ -65,6 +65,7 @@ package struct RunPlan: Sendable, Hashable {
             .init(name: "final_state_diff", value: .array(final.map(\.json))),
             .init(name: "warnings", value: .array(warnings.map { .string($0) })),
         ])
+        if order.usesSSH { document.setMember("ssh", .bool(true)) }
         if !blocking.isEmpty {
             exitStatus = ErrorCode.preconditionFailed.exitStatus
         } else if result.failure != nil || post.contains(where: { !$0.isPass && $0.level == "block" }) {
@@ -89,7 +90,11 @@ package struct RunPlan: Sendable, Hashable {
     }
 
     private static func step(_ report: StepReport, _ order: RunOrder, _ world: SimulatedWorld, withTimes: Bool) -> JSONValue {
-        let call = world.calls.first { $0.request.step == report.path && $0.request.item == report.item }
+        let calls = world.calls.filter { $0.request.step == report.path && $0.request.item == report.item }
+        let remote = calls.map(\.request.invocation).filter { MachineOperations.contains($0.operation) }
+        let call = remote.isEmpty ? calls.first : nil
+        let remoteMember = JSONValue.Member(
+            name: "remote", value: .array(remote.map { .record([("operation", .string($0.operation)), ("args", $0.arguments)]) }))
         let source = order.step(report.path)
         let definition = report.operation.flatMap { RunEngine.definition($0) }
         let given = call?.request.invocation.arguments.members?.map(\.name) ?? []
@@ -103,7 +108,7 @@ package struct RunPlan: Sendable, Hashable {
             .init(name: "checks", value: .array((call?.checks ?? []).map(\.json))),
             .init(name: "undo", value: undo(source, call)),
             .init(name: "point_of_no_return", value: .bool(source?.completesForGood ?? false)),
-        ])
+        ] + (remote.isEmpty ? [] : [remoteMember]))
     }
 
     private static func undo(_ step: RunbookStep?, _ call: SimulatedCall?) -> JSONValue {
@@ -120,9 +125,9 @@ package struct RunPlan: Sendable, Hashable {
     /// Compares a plan that was saved with what is there now.
     ///
     /// - Returns: What differs; empty: the plan may be carried out.
-    package static func differences(plan: JSONValue, runbook: LoadedRunbook, state: JSONValue, params: [String: JSONValue])
-        -> [StateDifference]
-    {
+    package static func differences(
+        plan: JSONValue, runbook: LoadedRunbook, state: JSONValue, params: [String: JSONValue], usesSSH: Bool = false
+    ) -> [StateDifference] {
         var differences: [StateDifference] = []
         func compare(_ path: String, _ planned: JSONValue?, _ present: JSONValue) {
             if (planned ?? .null) != present { differences.append(StateDifference(path: path, before: planned ?? .null, after: present)) }
@@ -130,6 +135,7 @@ package struct RunPlan: Sendable, Hashable {
         compare("runbook.name", plan["runbook"]?["name"], .string(runbook.name))
         compare("runbook.sha256", plan["runbook"]?["sha256"], .string(runbook.sha256))
         compare("params", plan["params"], .record(params.map { ($0.key, $0.value) }))
+        compare("ssh", plan["ssh"] ?? .bool(false), .bool(usesSSH))
         let present = fingerprint(state)
         for name in ["cluster_id", "epoch", "primary", "voters"] {
             compare("state_fingerprint.\(name)", plan["state_fingerprint"]?[name], present[name] ?? .null)

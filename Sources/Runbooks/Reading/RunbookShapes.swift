@@ -2,7 +2,7 @@
 package enum RunbookShapes {
     package static let all: [ObjectShape] = [
         runbook, metadata, parameter, conditionEntry, step, retry, undo, wait, assert, confirm, manual, patch, sandboxCall,
-        forEach, items, order, between, call,
+        remoteCall, forEach, items, order, between, call,
     ]
 
     package static func shape(named name: String) -> ObjectShape? { all.first { $0.name == name } }
@@ -146,6 +146,7 @@ package enum RunbookShapes {
         [
             FieldDefinition("instructions", .template, required: true, "what to do"),
             FieldDefinition("exec", .list(.template), "a command with its arguments, run with --allow-exec, never through a shell"),
+            FieldDefinition("remote", .list(.object("remote_call")), "the same work as machine.* operations, run with --ssh"),
             FieldDefinition("done_when", .condition, "what is waited for; absent: an acknowledgement"),
             FieldDefinition("timeout", .duration(.any), default: "30m", "for the work"),
             FieldDefinition("simulate", .list(.object("patch")), "what the work changes in the state document"),
@@ -165,6 +166,13 @@ package enum RunbookShapes {
         "sandbox_call", "An operation of the sandbox.",
         [
             FieldDefinition("run", .operation, required: true, "sandbox.stop, sandbox.start, ..."),
+            FieldDefinition("with", .map(.value), "its arguments"),
+        ])
+
+    static let remoteCall: ObjectShape = ObjectShape(
+        "remote_call", "An operation on the machine of a node.",
+        [
+            FieldDefinition("run", .operation, required: true, MachineOperations.Kind.allCases.map(\.rawValue).joined(separator: ", ")),
             FieldDefinition("with", .map(.value), "its arguments"),
         ])
 

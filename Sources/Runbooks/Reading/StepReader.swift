@@ -124,6 +124,9 @@ struct StepReader {
         manual.sandbox = reader.list("sandbox").compactMap { node in
             ObjectReader(node, RunbookShapes.sandboxCall, findings).flatMap { operation($0) }
         }
+        manual.remote = reader.list("remote").compactMap { node in
+            ObjectReader(node, RunbookShapes.remoteCall, findings).flatMap { operation($0) }
+        }
         return .manual(manual)
     }
 

@@ -14,6 +14,8 @@ package struct RunRedaction {
         redactor = Redactor(secrets: (tokens + parameters.values).map { Secret($0) })
     }
 
+    func redact(json: JSONValue) -> JSONValue { redactor.redact(json: json, judgingNames: false) }
+
     /// Returns `text` unchanged if it has no secret, so that the journal's hash chain can still be verified.
     package func redact(text: String, fileName: String) throws(BastionError) -> String {
         if fileName.hasSuffix(".yaml") { return redactor.redact(text: text) }
@@ -21,7 +23,7 @@ package struct RunRedaction {
         return try documents.map { document throws(BastionError) -> String in
             guard !document.isEmpty else { return "" }
             let value = try JSONParser.parse(Array(document.utf8))
-            let redacted = redactor.redact(json: value, judgingNames: false)
+            let redacted = redact(json: value)
             return redacted == value ? String(document) : String(decoding: redacted.bytes, as: UTF8.self)
         }.joined(separator: "\n")
     }

@@ -19,6 +19,11 @@ package struct RunContinuation {
         mode: RunOrder.Mode, library: [String: LoadedRunbook], user: String, host: String
     ) throws(BastionError) -> RunOrder {
         try checkStatus(mode: mode)
+        if journal.lacksSecrets, mode != .abort {
+            throw BastionError(
+                .preconditionFailed, "run \"\(memory.runID)\" needs a secret that the cluster's copy of its journal does not have",
+                hint: "continue it on the machine where it began, or end it with `pgbastion runbook abort \(memory.runID)`")
+        }
         guard let main = library[memory.runbook] else {
             throw BastionError(.notFound, "runbook \"\(memory.runbook)\" was not found", hint: "name its directory with --dir")
         }
@@ -54,7 +59,7 @@ package struct RunContinuation {
         guard changed.isEmpty else {
             throw BastionError(
                 .preconditionFailed, "runbook \"\(changed.joined(separator: ", "))\" has changed since the run began",
-                hint: "review the change, then pass --accept-changes")
+                hint: "review the change, then pass --accept-changes; or pass the run's directory, which has the original, as --dir")
         }
     }
 

@@ -22,7 +22,7 @@ extension RunEngine {
     var runValue: JSONValue {
         .record([
             ("id", .string(order.runID)), ("runbook", .string(order.main.name)), ("user", .string(order.user)),
-            ("node", .string(order.host)),
+            ("node", .string(order.host)), ("ssh", .bool(order.usesSSH || order.beganWithSSH)),
             ("started_at", .optional(Timestamp.adding(Double(result.startedAt) / 1000, to: "1970-01-01T00:00:00Z"))),
         ])
     }
@@ -228,7 +228,8 @@ extension RunEngine {
         switch risk {
         case .reads, .reversible: break
         case .disruptive: questions.append(.risk(risk.rawValue, name: nil))
-        // Its own typed confirmations say more than the cluster's name would (RB030).
+        // Its own typed confirmation says more than the cluster's name would (RB030).
+        case .destructive where order.confirmsBeforeFirstChange: break
         case .destructive: questions.append(.risk(risk.rawValue, name: name))
         }
         for question in questions + laterQuestions {

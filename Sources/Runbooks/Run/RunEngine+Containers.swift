@@ -204,14 +204,18 @@ extension RunEngine {
             }
             sandbox.append(OperationInvocation(call.operation.value, arguments, runID: order.runID))
         }
+        let remote = try await RemoteSteps(engine: self, step: step, frame: frame).run(calls: manual.remote, scope: scope)
+        if case .failed(let failure) = remote { return .failed(failure, nil) }
         let mayExecute = order.allowsExec && frame.runbook.metadata.capabilities.contains("exec")
         let work = ManualWork(
             step: frame.path(step), item: frame.item, instructions: scope.text(of: manual.instructions),
             exec: mayExecute ? manual.exec.map { scope.text(of: $0) } : [], patches: manual.simulate, scope: scope, sandbox: sandbox,
-            hasSandbox: !manual.sandbox.isEmpty)
+            hasSandbox: !manual.sandbox.isEmpty, isDone: remote == .done)
         let begun = try await halting { () async throws(RunHalt) in try await world.begin(work) }
         if case .failure(let error) = begun { return .failed(StepFailure(step: frame.path(step), item: frame.item, error), nil) }
-        guard let done = manual.doneWhen else { return try await acknowledged(step, frame) }
+        guard let done = manual.doneWhen else {
+            return work.isDone ? .succeeded(.object([]), "succeeded") : try await acknowledged(step, frame)
+        }
         let limit = manual.timeout ?? step.timeout ?? DurationValue(.seconds(1800))
         let judged = try await hold(done, frame, step, limit: limit, interval: DurationValue(.seconds(2)), stableFor: DurationValue(.zero))
         if let judged { return .failed(failure(step, frame, .timeout, "was not done within \(limit): \(judged.message)", judged), nil) }

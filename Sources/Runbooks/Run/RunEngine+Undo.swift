@@ -75,7 +75,7 @@ extension RunEngine {
     }
 
     /// One call outside the order of the steps: asked for by its key when it was started before.
-    private func single(
+    func single(
         _ step: RunbookStep, _ invocation: OperationInvocation, _ frame: RunFrame, key: String, timeout: Duration, context: String?,
         phase: StepReport.Phase
     ) async throws(RunStop) -> StepFailure? {

@@ -47,6 +47,8 @@ package struct RunOrder: Sendable {
     package var mode = Mode.start
     package var overrides: [String] = []
     package var allowsExec = false
+    /// `--ssh`. It is never taken from the journal: each command allows it anew.
+    package var usesSSH: Bool = false
     package var stepwise = false
     package var from: String?
     package var only: String?
@@ -68,6 +70,8 @@ package struct RunOrder: Sendable {
         self.host = host
         self.version = version
     }
+
+    package var beganWithSSH: Bool { journal.header?["ssh"] == .bool(true) }
 
     /// The runbooks that the run may call, directly or not, sorted by name.
     package var calledNames: [String] {

@@ -87,7 +87,7 @@ package struct RemainingEffect: Sendable, Hashable {
 
 /// One step as a report shows it.
 package struct StepReport: Sendable, Hashable {
-    package enum Phase: String, Sendable, Hashable { case step, undo, always }
+    package enum Phase: String, Sendable, Hashable { case step, undo, always, remote }
     package var phase: Phase
     /// `checklist/backup`: the calls that lead to it, and its id.
     package var path: String

@@ -103,6 +103,8 @@ package struct ManualWork: Sendable {
     package var scope: EvaluationScope
     package var sandbox: [OperationInvocation]
     package var hasSandbox: Bool
+    /// Its remote operations have done it: nobody is asked.
+    package var isDone: Bool = false
 }
 
 package struct LockRequest: Sendable, Hashable {

@@ -81,13 +81,19 @@ private struct RunbookSession {
     func runner(_ library: RunbookLibrary) throws(BastionError) -> RunbookRunner {
         guard let surroundings else { throw BastionError(.internal, "no way to a daemon was given") }
         let arguments = arguments
-        return RunbookRunner(
+        var runner = RunbookRunner(
             configurationPath: configurationPath(arguments), environment: surroundings.environment, console: console(),
             library: library.loaded
         ) { context throws(BastionError) in
             guard let context else { return try surroundings.invoker(arguments) }
             return try surroundings.invoker(context: context)
         }
+        if arguments.flag("ssh") {
+            runner.ssh = try SSHDestinations(hosts: arguments.list("ssh_host"))
+        } else if !arguments.list("ssh_host").isEmpty {
+            throw BastionError(.usage, "--ssh-host needs --ssh")
+        }
+        return runner
     }
 
     /// The first Ctrl-C ends the run after its present operation; a second one ends the process.
@@ -188,6 +194,7 @@ struct RunbookRunCommand: ConnectedLocalCommand {
         let given = try session.given()
         let chosen = options
         if arguments.flag("sandbox") {
+            guard !arguments.flag("ssh") else { throw BastionError(.usage, "--sandbox and --ssh cannot be combined") }
             let sandbox = SandboxRun(
                 library: library.loaded, keeps: arguments.flag("keep"), signals: session.signals, log: { terminal.note($0) })
             let outcome = try await session.watching { () async throws(BastionError) in try await sandbox.run(runbook, given: given, chosen)

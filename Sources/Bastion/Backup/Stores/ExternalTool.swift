@@ -3,7 +3,7 @@ import Glibc
 import Subprocess
 import SystemPackage
 
-/// A program that backups delegate to. It inherits the environment and the terminal, so credentials and passphrase prompts work.
+/// A program that backups and runbooks delegate to. It inherits the environment and the terminal, so credentials and passphrase prompts work.
 struct ExternalTool: Sendable {
     struct Outcome: Sendable {
         /// nil if a signal ended it.
@@ -20,6 +20,8 @@ struct ExternalTool: Sendable {
     let program: String
     var environment: [String: String] = [:]
     var timeout: Duration = .seconds(1_800)
+    /// Its standard input, which the caller closes. A program that has one is detached from the terminal, so Ctrl-C does not reach it.
+    var input: Int32?
 
     static func variable(_ name: String) -> String? { getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 } }
 
@@ -55,11 +57,18 @@ struct ExternalTool: Sendable {
     }
 
     private func execute(_ path: String, _ arguments: [String]) async throws -> Outcome {
+        guard let input else { return try await execute(path, arguments, input: .none) }
+        return try await execute(path, arguments, input: .fileDescriptor(FileDescriptor(rawValue: input), closeAfterSpawningProcess: false))
+    }
+
+    private func execute(_ path: String, _ arguments: [String], input source: some InputProtocol) async throws -> Outcome {
+        var options = PlatformOptions()
+        options.createSession = input != nil
         var variables: [Environment.Key: String?] = [:]
         for (name, value) in environment { variables[Environment.Key(stringLiteral: name)] = value }
         let result = try await Subprocess.run(
-            .path(FilePath(path)), arguments: Arguments(arguments), environment: .inherit.updating(variables),
-            output: .bytes(limit: Self.outputLimit), error: .string(limit: Self.outputLimit))
+            .path(FilePath(path)), arguments: Arguments(arguments), environment: .inherit.updating(variables), platformOptions: options,
+            input: source, output: .bytes(limit: Self.outputLimit), error: .string(limit: Self.outputLimit))
         let secrets = ["AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "RCLONE_CONFIG_PASS"].compactMap(Self.variable).map { Secret($0) }
         let errors = Redactor(secrets: secrets).redact(text: result.standardError).split(separator: "\n").map(String.init)
         var outcome = Outcome(exitStatus: nil, output: result.standardOutput, errorLines: errors)

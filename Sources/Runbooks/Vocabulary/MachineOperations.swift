@@ -1,0 +1,60 @@
+import Operations
+
+/// What a manual step's `remote` list can do on a node's machine. Each operation can be repeated safely.
+package enum MachineOperations {
+    package enum Kind: String, Sendable, CaseIterable {
+        case install = "machine.install"
+        case start = "machine.start"
+        case stop = "machine.stop"
+        case restart = "machine.restart"
+        case reset = "machine.reset"
+        case join = "machine.join"
+        case report = "machine.report"
+    }
+
+    package static func contains(_ operation: String) -> Bool { Kind(rawValue: operation) != nil }
+
+    static let entries: [OperationEntry] = Kind.allCases.map { OperationEntry(definition(of: $0), fields: ["node", "host", "output"]) }
+
+    private static func definition(of kind: Kind) -> OperationDefinition {
+        switch kind {
+        case .install:
+            make(
+                kind, summary: "install a Debian package or a program, verified by SHA-256; restarts nothing",
+                parameters: [
+                    ParameterDefinition(name: "file", kind: .text, help: "absolute path on this machine", isRequired: true),
+                    ParameterDefinition(name: "sha256", kind: .text, help: "expected checksum of the file"),
+                ])
+        case .start: make(kind, summary: "start the service", parameters: [flag("enable", help: "also at boot")])
+        case .stop:
+            make(
+                kind, summary: "stop the service",
+                parameters: [flag("disable", help: "also at boot"), flag("postgres", help: "stop PostgreSQL too")])
+        case .restart: make(kind, summary: "restart the daemon; PostgreSQL keeps running")
+        case .reset:
+            make(
+                kind, summary: "move the Raft directory of a stopped node aside",
+                parameters: [flag("unless_member", help: "succeed without a change if the node is a member of a running cluster")],
+                risk: .destructive)
+        case .join:
+            make(
+                kind, summary: "configure a machine that has no configuration to join this node's cluster",
+                parameters: [ParameterDefinition(name: "backup", kind: .text, help: "backup with the site's files, if readable there")])
+        case .report: make(kind, summary: "fetch a stopped survivor's position for the run's raft.recover steps", risk: .reads)
+        }
+    }
+
+    private static func flag(_ name: String, help: String) -> ParameterDefinition {
+        ParameterDefinition(name: name, kind: .flag, help: help)
+    }
+
+    private static func make(
+        _ kind: Kind, summary: String, parameters: [ParameterDefinition] = [], risk: OperationDefinition.Risk = .reversible
+    ) -> OperationDefinition {
+        let common: [ParameterDefinition] = [
+            ParameterDefinition(name: "node", kind: .nodeName, help: "name of the node", isRequired: true),
+            ParameterDefinition(name: "address", kind: .address, help: "its address, if the cluster does not know it"),
+        ]
+        return .local(kind.rawValue, summary, parameters: common + parameters, risk: risk)
+    }
+}
