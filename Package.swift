@@ -212,7 +212,8 @@ let package = Package(
             name: "GoldenTests", dependencies: ["CommandLineInterface", "Operations", "ClusterModel", "RaftCore"],
             exclude: ["Golden"], swiftSettings: quick),
         .testTarget(
-            name: "SimulationTests", dependencies: ["SimulationKit", "NodeCore", "FailoverCore", "RaftCore", "ClusterModel"],
+            name: "SimulationTests",
+            dependencies: ["SimulationKit", "NodeCore", "FailoverCore", "RaftCore", "ClusterModel", "Operations", "Runbooks"],
             swiftSettings: quick),
         .testTarget(name: "TidyTests", swiftSettings: quick),
         .testTarget(

@@ -140,6 +140,7 @@ package struct NodeView: Sendable, Codable, Hashable {
     package var state: String
     package var standing: String
     package var standingReason: String?
+    package var assessment: NodeAssessment?
     package var lagBytes: UInt64?
     package var lagSeconds: Double?
     package var timeline: TimelineID?

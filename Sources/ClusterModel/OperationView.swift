@@ -31,6 +31,8 @@ package struct OperationView: Sendable, Codable, Hashable {
     package var fenceMethod: String?
     /// A restart: for how long the server did not answer.
     package var outageSeconds: Double?
+    /// The policy started it, not an operator.
+    package var isAutomatic: Bool?
     package init(id: String, kind: String, phase: String, startedAt: String) {
         self.id = id
         self.kind = kind

@@ -5,7 +5,6 @@ import RaftCore
 /// P01: a cluster founded over a running standby has no primary until an operator asks for one.
 extension BastionNode {
     mutating func firstFailover(_ to: NodeName?, _ id: UInt64, _ m: RequestMetadata) {
-        guard mayStartOperation(.failover) else { return refuse(id, operationInProgress) }
         if let to, state.nodes[to] == nil { return refuse(id, notFound(to)) }
         let candidates = state.dataNodes.map(\.name).filter { isFirstCandidate($0) && (to == nil || to == $0) }
         guard let chosen = candidates.first, candidates.count == 1 else {

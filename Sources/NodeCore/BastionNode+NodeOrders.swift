@@ -33,7 +33,7 @@ extension BastionNode {
     }
 
     /// Like `fresh`, but allows for the age that a report gains when the Raft leader relays it to a follower.
-    func currentReport(of node: NodeName) -> NodeReport? {
+    func currentReport(of node: NodeName, at now: ClockStamp) -> NodeReport? {
         let limit: Duration = policy.settings.reportMaxAge + (raft.role == .leader ? .zero : .seconds(1))
         return reports[node].flatMap { now.since($0.at) <= limit ? $0.report : nil }
     }
@@ -44,10 +44,7 @@ extension BastionNode {
         guard let record = state.nodes[node] else { return refuse(id, notFound(node)) }
         if record.drained { return alreadySo(id, "\(node) is drained") }
         var review = ChangeReview(m)
-        review.ask(
-            "node.not_primary", !isPrimaryNode(node), or: "node \"\(node)\" is the primary", "run `pgbastion switchover` first")
-        let isNext = state.operation?.to == node && state.operation?.phase != .settle
-        review.ask("no_operation_in_progress", isNext ? operationInProgress : nil)
+        changeChecks.reviewDrain(&review, node: factCollector.facts(of: record))
         let limit = timeout.map { "\(DurationValue(.seconds($0)))" } ?? "proxy.drain_timeout"
         review.steps = ["take \(node) out of routing on every proxy", "let its sessions end for \(limit), then close them"]
         guard isGranted(review, id) else { return }
@@ -69,7 +66,7 @@ extension BastionNode {
         guard let record = state.nodes[node] else { return refuse(id, notFound(node)) }
         if record.standing == .fenced { return alreadySo(id, "\(node) is fenced") }
         var review = ChangeReview(m)
-        review.ask("node.has_data", record.kind == .data, or: "node \"\(node)\" is a witness and never writable")
+        changeChecks.reviewFence(&review, node: factCollector.facts(of: record))
         review.steps = ["forbid \(node) to be writable, until `pgbastion node unfence \(node)`"]
         if isPrimaryNode(node) {
             review.steps += [
@@ -110,14 +107,9 @@ extension BastionNode {
 
     private mutating func restart(_ node: NodeName, _ id: UInt64, _ m: RequestMetadata) {
         guard let record = state.nodes[node] else { return refuse(id, notFound(node)) }
-        guard record.kind == .data else {
-            return refuse(id, .refusal("node.has_data", "node \"\(node)\" is a witness and has no PostgreSQL", nil))
-        }
-        let report = fresh(node)
+        let report = currentReport(of: node, at: now)
         var review = ChangeReview(m)
-        let isRunning = state.operation.map { $0.phase != .settle } ?? false
-        review.ask("no_operation_in_progress", isRunning ? operationInProgress : state.openJob(on: node).map(busy))
-        review.ask("node.healthy", report?.guardStatus != nil, or: "node \"\(node)\" does not report", "see `pgbastion status`")
+        changeChecks.reviewRestart(&review, node: factCollector.facts(of: record))
         let isPrimary = isPrimaryNode(node)
         review.steps =
             (isPrimary ? ["checkpoint on \(node)"] : []) + [

@@ -162,7 +162,7 @@ extension BastionNode {
         state.dataNodes.compactMap { node in
             guard let report = fresh(node.name), let server = report.facts?.server else { return nil }
             let isPrimary = isPrimaryNode(node.name)
-            let mayLead = !isPrimary && report.isStreaming && state.primary.map { objection(to: node.name, $0) == nil } ?? false
+            let mayLead = !isPrimary && report.isStreaming && state.primary != nil && changeChecks.objection(toPromoting: node.name) == nil
             return RestartOrder.Server(
                 name: node.name, isPrimary: isPrimary, pending: pendingRestart(server, isPrimary: isPrimary),
                 pendingAsPrimary: mayLead ? pendingRestart(server, isPrimary: true) : nil)

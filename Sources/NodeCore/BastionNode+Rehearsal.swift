@@ -1,50 +1,6 @@
 import ClusterModel
 import FailoverCore
 
-/// Every check that the leader makes before one change, and what the change would do.
-///
-/// A rehearsal shows it; a change is refused with all that speaks against it at once.
-struct ChangeReview: Sendable {
-    private var overrides: Set<String> = []
-    private var objections: [BastionError] = []
-    private(set) var checks: [PlanCheck] = []
-    var steps: [String] = []
-    /// The node that becomes the primary.
-    var target: NodeName?
-
-    init(_ metadata: RequestMetadata? = nil) { overrides = Set(metadata?.overrides ?? []) }
-
-    /// The check `id` holds unless there is an `objection`, whose own check says whether `--override` passes it.
-    mutating func ask(_ id: String, _ objection: BastionError?) {
-        let failed = objection?.checks.first
-        checks.append(
-            PlanCheck(
-                id, objection == nil, code: objection?.code ?? .preconditionFailed, overridable: failed?.overridable ?? false,
-                or: failed?.actual ?? objection?.message ?? ""))
-        guard let objection, !(failed?.overridable == true && overrides.contains(id)) else { return }
-        objections.append(objection)
-    }
-
-    /// Objections of one judgement over several checks: the first that fails.
-    mutating func ask(_ ids: [String], _ objection: BastionError?) {
-        let failed = objection?.checks.first?.id ?? ids.first
-        for id in ids { ask(id, id == failed ? objection : nil) }
-    }
-
-    mutating func ask(_ id: String, _ holds: Bool, or message: @autoclosure () -> String, _ hint: String? = nil) {
-        ask(id, holds ? nil : .refusal(id, message(), hint))
-    }
-
-    /// The first objection, with the checks of all; nil: nothing speaks against the change.
-    var refusal: BastionError? {
-        guard var first = objections.first, objections.count > 1 else { return objections.first }
-        let checks = objections.flatMap(\.checks)
-        first.detail = checks.map { "check \($0.id): \($0.actual ?? "")" }.joined(separator: "\n") + ". Nothing was changed"
-        first.checks = checks
-        return first
-    }
-}
-
 extension BastionNode {
     /// Whether nothing speaks against the change; if something does, the request is answered.
     mutating func isGranted(_ review: ChangeReview, _ id: UInt64) -> Bool {
@@ -83,15 +39,5 @@ extension BastionNode {
         reply.plan = OperationPlan(checks: [PlanCheck("cluster.has_quorum", true, or: "")] + review.checks, steps: steps)
         reply.target = review.target
         return .success(reply)
-    }
-}
-
-extension BastionError {
-    /// Refused by the check `id`; nothing was changed.
-    static func refusal(_ id: String, _ message: String, _ hint: String? = nil, overridable: Bool = false) -> BastionError {
-        BastionError(
-            .preconditionFailed, "refused: \(message)", detail: "check \(id). Nothing was changed",
-            hint: overridable ? "\(hint.map { "\($0), or " } ?? "")pass it with `--override \(id)`" : hint,
-            checks: [FailedCheck(id: id, actual: message, overridable: overridable)])
     }
 }

@@ -137,7 +137,9 @@ extension BastionNode {
                     id, .refusal("node.unused", "a node \"\(name)\" is a member and answers", "choose another name, or stop it first"))
             }
             // A failover that waits may need this node's data.
-            if state.operation.map(isWaitingForProof) != true, let objection = removalObjection(known) { return refuse(id, objection) }
+            if state.operation?.facts.isWaitingForProof != true, let objection = changeChecks.objection(toRemoving: known.name) {
+                return refuse(id, objection)
+            }
         } else if state.nodes.count >= ClusterState.Caps.nodes {
             return refuse(id, .refusal("node.unused", "the cluster has \(ClusterState.Caps.nodes) nodes already", nil))
         }
@@ -215,44 +217,18 @@ extension BastionNode {
     private mutating func removePeer(_ name: NodeName, _ force: Bool, _ id: UInt64, _ m: RequestMetadata) {
         guard let node = state.nodes[name] else { return refuse(id, notFound(name)) }
         let server = ServerID(rawValue: node.memberID.rawValue)
-        let isVoter = raft.membership.voters.contains(server)
-        if isVoter, raft.membership.voters.count == 1 {
-            return refuse(id, BastionError(.onlyVoter, "node \"\(name)\" is the last voter", detail: "Nothing was changed"))
-        }
+        let checks = changeChecks
         var review = ChangeReview(m)
-        let movesPrimary = force || m.overrides.contains("node.not_primary")
-        review.ask("node.not_primary", movesPrimary ? nil : removalObjection(node, isOverridable: true))
-        let remaining = raft.membership.voters.filter { $0 != server }
-        let keepsQuorum = !isVoter || force || majorityContact(of: remaining) == .answers
-        review.ask(
-            "membership.removal_safe",
-            keepsQuorum
-                ? nil
-                : .refusal(
-                    "membership.removal_safe",
-                    "without \"\(name)\" only \(remaining.count { contact(with: $0) == .answers }) of \(remaining.count) voters answer",
-                    "bring the others back first", overridable: true))
+        checks.reviewRemoval(
+            &review, node: factCollector.facts(of: node), force: force, movesPrimary: m.overrides.contains("node.not_primary"))
         if isPrimaryNode(name) { review.steps.append("fail over to another node: \(name) is the primary") }
         if server == raft.id { review.steps.append("move leadership away from \(name)") }
         review.steps.append("remove \(name), and drop its replication slots on the others")
         guard isGranted(review, id) else { return }
         // Whoever may move the primary has done so before this request.
-        if !isRehearsal, let objection = removalObjection(node) { return refuse(id, objection) }
+        if !isRehearsal, let objection = checks.objection(toRemoving: name) { return refuse(id, objection) }
         pendingRemovals.append(PendingRemoval(id: id, record: node, trace: m.requestID, actor: m.actor, since: now))
         progressRemovals()
-    }
-
-    /// What `RemoveNode` would refuse, found before the membership changes.
-    ///
-    /// - Parameter isOverridable: `peer remove` can move the primary first, when it is told to.
-    private func removalObjection(_ node: NodeRecord, isOverridable: Bool = false) -> BastionError? {
-        if state.primary?.memberID == node.memberID, state.primary?.phase != .ended {
-            return .refusal(
-                "node.not_primary", "node \"\(node.name)\" is the primary", "run `pgbastion switchover` first",
-                overridable: isOverridable)
-        }
-        let isNamed = state.operation?.from == node.name || (state.operation?.to == node.name && state.operation?.phase != .settle)
-        return isNamed ? operationInProgress : nil
     }
 
     mutating func progressRemovals() {
@@ -325,26 +301,9 @@ extension BastionNode {
 
     // MARK: Errors
 
-    func notFound(_ name: NodeName) -> BastionError {
-        BastionError(
-            .notFound, "node \"\(name)\" is not a member of the cluster",
-            detail: "members: \(state.memberNodes.map(\.name.rawValue).joined(separator: ", "))", hint: "see `pgbastion peer list`")
-    }
-    /// A restart, rewind or clone that an operator ordered is under way.
-    func busy(_ job: DirectiveRecord) -> BastionError {
-        let what = "node \"\(job.targetNode)\" is busy with \(job.type.rawValue)"
-        return BastionError(
-            .locked, what, hint: "wait with `pgbastion op wait \(job.id)`",
-            checks: [FailedCheck(id: "no_operation_in_progress", actual: what)], operationID: job.id)
-    }
+    func notFound(_ name: NodeName) -> BastionError { changeChecks.notFound(name) }
 
-    var operationInProgress: BastionError {
-        BastionError(
-            .locked, "operation \(state.operation?.id ?? "") (\(state.operation?.kind.rawValue ?? "")) is in progress",
-            hint: "wait with `pgbastion op wait \(state.operation?.id ?? "")`",
-            checks: [FailedCheck(id: "no_operation_in_progress", actual: "operation \(state.operation?.id ?? "") is in progress")],
-            operationID: state.operation?.id)
-    }
+    var operationInProgress: BastionError { changeChecks.operationInProgress }
 }
 
 extension ClusterRequest {

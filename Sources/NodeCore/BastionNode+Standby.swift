@@ -52,8 +52,8 @@ extension BastionNode {
             return effects.append(.reply(id: id, .success(ClusterReply(alreadySo: true, summary: summary))))
         }
         var review = ChangeReview(m)
-        let job = state.dataNodes.compactMap { state.openJob(on: $0.name) }.first
-        review.ask("no_operation_in_progress", state.operation == nil ? job.map(busy) : operationInProgress)
+        let job = changeChecks.facts.nodes.compactMap(\.jobObjection).first
+        review.ask("no_operation_in_progress", state.operation == nil ? job : operationInProgress)
         review.ask("standby.ready", standbyObjection(view, SizeValue(bytes: maxLag ?? 0)))
         let best = view.best?.rawValue ?? "none"
         review.steps = [
@@ -84,13 +84,5 @@ extension BastionNode {
         guard lag > limit.bytes else { return nil }
         let message = "the most advanced node \"\(best)\" is \(SizeValue(bytes: lag)) behind, the limit is \(limit)"
         return .refusal("standby.ready", message, "fence the old primary and wait, allow it with --max-lag", overridable: true)
-    }
-
-    /// `failover` and `switchover` have nothing to replace here.
-    var standbyRefusal: BastionError? {
-        guard let view = standbyView else { return nil }
-        return .refusal(
-            "one_primary", "this cluster follows \(view.upstream.address) and has no primary of its own",
-            "`pgbastion standby promote` ends that")
     }
 }

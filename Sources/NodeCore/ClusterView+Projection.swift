@@ -147,6 +147,7 @@ extension BastionNode {
         v.standing = node.standing.rawValue
         v.standingReason = node.standingReason.isEmpty ? nil : node.standingReason
         if node.kind == .witness { v.role = .witness }
+        v.assessment = FactCollector(node: self, now: now).assessment(of: node)
         v.drained = node.drained
         v.fenceMethod = node.fence?.method?.rawValue
         if node.fileTags != nil || node.orderedTags != nil { v.tags = node.saidTags }
@@ -243,6 +244,7 @@ extension BastionNode {
         }
         v.from = o.from
         v.to = o.to
+        v.isAutomatic = o.isAutomatic
         v.requestID = o.requestID?.rawValue
         v.finishedAt = o.finishedAt.map(WallTime.text)
         switch o.result {

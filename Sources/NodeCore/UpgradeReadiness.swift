@@ -31,7 +31,7 @@ struct UpgradeReadiness {
 }
 
 extension BastionNode {
-    var upgradeReadiness: UpgradeReadiness { UpgradeReadiness(state: state, currentReport: currentReport(of:)) }
+    var upgradeReadiness: UpgradeReadiness { UpgradeReadiness(state: state) { currentReport(of: $0, at: now) } }
 
     /// Refuses a request before it is forwarded, because a Raft leader of an older version could not even decode it.
     package func versionRefusal(of request: ClusterRequest) -> BastionError? {

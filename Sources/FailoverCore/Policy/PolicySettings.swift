@@ -18,7 +18,6 @@ package struct PolicySettings: Sendable, Hashable {
     package var leaseMilliseconds: Int64?
     package var pauseLeaseMilliseconds: Int64 = 30_000
     package var replicaMaxLagBytes: UInt64 = 16 << 20
-    package var switchoverMaxLagBytes: UInt64 = 10 << 20
     package var restartHoldMilliseconds: Int64 = 60_000
     /// `node.tags` of this node's file, a proposal for the cluster.
     package var tags = NodeTagValues()

@@ -58,15 +58,9 @@ extension NamedCheck {
         NamedCheck("membership.removal_safe", "without the node the other voters still are a majority", [.ofCheck("node")]) { asked in
             let node = try asked.node()
             guard node.string("raft.suffrage") == "voter" else { return ConditionResult(.pass, "\(node.name) has no vote") }
-            let others = asked.nodes.filter { $0.name != node.name && $0.string("raft.suffrage") == "voter" }
-            guard !others.isEmpty else {
-                return asked.state.fail("raft.voters", "\(node.name) is the only voter", expected: "be >= 2")
-            }
-            let reachable = others.count { $0.isTrue("raft.reachable") || $0.isTrue("reachable") }
-            let said = "\(reachable) of the \(others.count) voters left can be reached"
-            return reachable * 2 > others.count
-                ? ConditionResult(.pass, said)
-                : asked.state.fail("raft.voters_reachable", "only \(said)", expected: "be a majority of \(others.count)")
+            return asked.state.result(
+                "raft.voters_reachable", objection: asked.changeChecks.quorumObjection(without: try asked.facts(of: node)),
+                "the other voters are a majority that answers", expected: "be a majority without \(node.name)")
         },
         NamedCheck("disk.room_for_clone", "the node's disk holds the primary's data once more", [.ofCheck("node")]) { asked in
             let node = try asked.node()

@@ -29,14 +29,16 @@ extension NamedCheck {
             // Connections are counted by the same question: without a transaction there is no longest one.
             if primary.find(field) == nil, primary.find("connections") != nil { return primary.pass(field, "no transaction runs") }
             let longest = try primary.seconds(field)
-            return primary.judge(
-                field, longest <= limit, "the longest transaction has run for \(longest)s",
-                or: "a transaction on \(primary.name) has run for \(longest)s, at most \(limit)s are allowed", expected: "be <= \(limit)")
+            return primary.result(
+                field, objection: try asked.facts(of: primary).transactionObjection(limitSeconds: limit),
+                "the longest transaction has run for \(longest)s", expected: "be <= \(limit)")
         },
         NamedCheck("no_base_backup", "no base backup runs on the primary") { asked in
             let primary = try asked.primary()
-            return try primary.must(
-                "base_backup_running", be: false, "no base backup runs", or: "a base backup runs on \(primary.name)")
+            _ = try primary.flag("base_backup_running")
+            return primary.result(
+                "base_backup_running", objection: try asked.facts(of: primary).baseBackupObjection, "no base backup runs",
+                expected: "be false")
         },
         NamedCheck(
             "replica.caught_up", "the replica streams and its lag, measured recently, is small", [.ofCheck("node"), maxLag, maxAge]
@@ -53,8 +55,9 @@ extension NamedCheck {
         },
         NamedCheck("replay_running", "replay is not paused on a replica", [.ofCheck("node")]) { asked in
             let node = try asked.node()
-            return try node.must(
-                "replay_paused", be: false, "replay runs on \(node.name)", or: "replay is paused on \(node.name)")
+            _ = try node.flag("replay_paused")
+            return node.result(
+                "replay_paused", objection: try asked.facts(of: node).replayObjection, "replay runs on \(node.name)", expected: "be false")
         },
         NamedCheck(
             "replica.has_logical_slots", "the consumers of the primary's logical slots go on when the replica takes over",
@@ -78,9 +81,10 @@ extension NamedCheck {
         let (limit, oldest) = (try asked.size("max_lag"), try asked.seconds("max_age"))
         // The primary that a whole cluster follows may be gone: what counts is that its last position was reached.
         let isFollower = asked.state.isTrue("standby.active") && node.find("lag_bytes") != nil
-        guard try isFollower || node.flag("streaming") else {
-            return node.fail("streaming", "replica \(node.name) does not stream", expected: "be true")
-        }
+        var facts = try asked.facts(of: node)
+        facts.isStreaming = try isFollower || node.flag("streaming")
+        let objection = facts.lagObjection(limit: limit)
+        guard facts.isStreaming else { return node.result("streaming", objection: objection, "", expected: "be true") }
         let lag = try node.size("lag_bytes")
         if let age = node.find("lag_age_seconds") == nil ? nil : try node.seconds("lag_age_seconds"), age > oldest {
             let path = node.path(of: "lag_bytes")
@@ -89,7 +93,7 @@ extension NamedCheck {
         }
         let expected = "be <= \(limit.plainText)"
         return node.judge(
-            "lag_bytes", lag.bytes <= limit.bytes, "\(node.name) is \(lag.plainText) behind",
+            "lag_bytes", objection == nil, "\(node.name) is \(lag.plainText) behind",
             or: "`\(node.path(of: "lag_bytes"))` is \(lag.bytes) (\(lag.plainText)), must \(expected)", expected: expected)
     }
 

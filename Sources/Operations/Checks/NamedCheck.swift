@@ -104,6 +104,15 @@ struct CheckSubject {
         return node
     }
 
+    // MARK: The Raft leader's checks
+
+    var changeChecks: ChangeChecks { ChangeChecks(facts: DocumentFacts(document: state.value).facts) }
+
+    func facts(of node: StatePlace) throws(CheckEnd) -> ClusterFacts.Node {
+        guard let facts = DocumentFacts(document: state.value).facts(of: node) else { throw .unknown(node.path(of: "name")) }
+        return facts
+    }
+
     // MARK: Several at once
 
     /// What `judge` says, or why it could not.

@@ -73,6 +73,12 @@ package struct StatePlace {
         holds ? pass(field, message) : fail(field, problem, expected: expected)
     }
 
+    /// The result of one of the `ChangeChecks`, which decided by `field`.
+    func result(_ field: String, objection: BastionError?, _ message: String, expected: String) -> ConditionResult {
+        guard let objection else { return pass(field, message) }
+        return fail(field, objection.checks.first?.actual ?? objection.message, expected: expected)
+    }
+
     /// The field must be `wanted`; else `problem` says what that means.
     func must(_ field: String, be wanted: Bool, _ message: String? = nil, or problem: String) throws(CheckEnd) -> ConditionResult {
         judge(

@@ -22,7 +22,11 @@ extension StateDocument {
         directives = Directives(view)
         let active = [view.operation].compactMap { $0 } + view.recentOperations.filter { $0.result == .running }
         operations = Operations(
-            active: active.map { .init(id: $0.id, name: OperationRow($0).name, by: view.actor(of: $0), startedAt: $0.startedAt) })
+            active: active.map {
+                .init(
+                    id: $0.id, name: OperationRow($0).name, by: view.actor(of: $0), startedAt: $0.startedAt, phase: $0.phase, from: $0.from,
+                    to: $0.to, automatic: $0.isAutomatic)
+            })
         backup = Backup(BackupStanding(view))
         versions = Versions(view)
         config = Configuration(drift: false, invalidNodes: [])
@@ -138,6 +142,7 @@ extension StateNode {
                 retainedBytes: slot.retainedBytes, walStatus: slot.walStatus, ready: view.isReady(slot, on: node))
         }
         tags = Tags(node.tags?.unusual)
+        assessment = node.assessment
         raft = Member(node, in: view)
         promotableReason = node.promotableReason
         streaming = node.streaming

@@ -69,6 +69,11 @@ package struct StateDocument: Codable, Sendable {
             package var name: String
             @Nullable package var by: String? = nil
             package var startedAt: String
+            /// These four are absent in documents of version 1.0.0.
+            package var phase: String?
+            package var from: NodeName?
+            package var to: NodeName?
+            package var automatic: Bool?
         }
         package var active: [Active]
     }
@@ -214,6 +219,8 @@ package struct StateNode: Codable, Sendable {
     package var slots: [Slot]
     /// nil in documents of version 1.0.0.
     package var tags: Tags?
+    /// What plans need to judge a change as the Raft leader would; nil in documents of version 1.0.0 and in built-in states.
+    package var assessment: NodeAssessment?
     package var raft: Member
 }
 

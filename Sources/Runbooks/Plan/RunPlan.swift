@@ -43,6 +43,8 @@ package struct RunPlan: Sendable, Hashable {
         let post = result.postconditions
         var warnings = result.warnings
         if let failure = result.failure { warnings.append("step \"\(failure.step)\" would fail: \(failure.message)") }
+        let refusals = world.calls.compactMap { call in call.refusal.map { "step \"\(call.request.step)\" would fail: \($0.message)" } }
+        warnings += refusals
         let final = StateDifference.between(state, world.finalState).filter { withTimes || !$0.isTime }
         document = .object([
             .init(name: "format_version", value: .string(RunPlan.formatVersion)),
@@ -68,7 +70,7 @@ package struct RunPlan: Sendable, Hashable {
         if order.usesSSH { document.setMember("ssh", .bool(true)) }
         if !blocking.isEmpty {
             exitStatus = ErrorCode.preconditionFailed.exitStatus
-        } else if result.failure != nil || post.contains(where: { !$0.isPass && $0.level == "block" }) {
+        } else if result.failure != nil || !refusals.isEmpty || post.contains(where: { !$0.isPass && $0.level == "block" }) {
             exitStatus = 2
         } else {
             exitStatus = 0
@@ -98,17 +100,18 @@ package struct RunPlan: Sendable, Hashable {
         let source = order.step(report.path)
         let definition = report.operation.flatMap { RunEngine.definition($0) }
         let given = call?.request.invocation.arguments.members?.map(\.name) ?? []
-        return .object([
-            .init(name: "id", value: .string(report.path)), .init(name: "item", value: .optional(report.item)),
-            .init(name: "kind", value: .string(report.kind)), .init(name: "operation", value: .optional(report.operation)),
-            .init(name: "args", value: call?.request.invocation.arguments ?? .object([])),
-            .init(name: "risk", value: .optional(definition?.risk(given: given).rawValue)),
-            .init(name: "skipped", value: .bool(report.outcome == "skipped")),
-            .init(name: "changes", value: .array((call?.changes ?? []).filter { withTimes || !$0.isTime }.map(\.json))),
-            .init(name: "checks", value: .array((call?.checks ?? []).map(\.json))),
-            .init(name: "undo", value: undo(source, call)),
-            .init(name: "point_of_no_return", value: .bool(source?.completesForGood ?? false)),
-        ] + (remote.isEmpty ? [] : [remoteMember]))
+        return .object(
+            [
+                .init(name: "id", value: .string(report.path)), .init(name: "item", value: .optional(report.item)),
+                .init(name: "kind", value: .string(report.kind)), .init(name: "operation", value: .optional(report.operation)),
+                .init(name: "args", value: call?.request.invocation.arguments ?? .object([])),
+                .init(name: "risk", value: .optional(definition?.risk(given: given).rawValue)),
+                .init(name: "skipped", value: .bool(report.outcome == "skipped")),
+                .init(name: "changes", value: .array((call?.changes ?? []).filter { withTimes || !$0.isTime }.map(\.json))),
+                .init(name: "checks", value: .array((call?.checks ?? []).map(\.json))),
+                .init(name: "undo", value: undo(source, call)),
+                .init(name: "point_of_no_return", value: .bool(source?.completesForGood ?? false)),
+            ] + (remote.isEmpty ? [] : [remoteMember]))
     }
 
     private static func undo(_ step: RunbookStep?, _ call: SimulatedCall?) -> JSONValue {

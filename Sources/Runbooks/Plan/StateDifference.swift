@@ -15,7 +15,7 @@ package struct StateDifference: Sendable, Hashable {
     package static func between(_ before: JSONValue, _ after: JSONValue) -> [StateDifference] {
         var changes: [StateDifference] = []
         compare(before, after, at: "", into: &changes)
-        return changes.filter { !passing.contains($0.path) }
+        return changes.filter { !passing.contains($0.path) && !$0.path.hasSuffix(".assessment") }
     }
 
     private static let passing: Set<String> = [

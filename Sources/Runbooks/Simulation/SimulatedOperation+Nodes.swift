@@ -4,15 +4,7 @@ import Operations
 /// Members, and what single nodes are told.
 extension SimulatedOperation {
     static let membership = [
-        SimulatedOperation(
-            "peer.add",
-            checks: { _, call in
-                [
-                    CheckInvocation("cluster.has_quorum"), CheckInvocation("no_operation_in_progress"),
-                    CheckInvocation("node.unused", [("name", .optional(call.text("name"))), ("address", .optional(call.text("address")))]),
-                ]
-            }
-        ) { state, call in
+        SimulatedOperation("peer.add", requires: { _ in ["cluster.has_quorum"] }) { state, call in
             let name = call.text("name") ?? ""
             state.join(name, address: call.text("address"), suffrage: call.flag("learner") ? "learner" : "voter")
             return state.peer(name)
@@ -25,10 +17,8 @@ extension SimulatedOperation {
         },
         SimulatedOperation(
             "peer.remove",
-            checks: { _, call in
-                let node: [(String, JSONValue)] = [("node", .optional(call.text("name")))]
-                return call.flag("force")
-                    ? [] : [CheckInvocation("node.not_primary", node), CheckInvocation("membership.removal_safe", node)]
+            checks: onNode("name") { review, leader, node, call in
+                leader.reviewRemoval(&review, node: node, force: call.flag("force"), movesPrimary: false)
             }
         ) { state, call in
             let name = call.text("name") ?? ""
@@ -48,12 +38,8 @@ extension SimulatedOperation {
     ]
 
     static let nodeDuties = [
-        SimulatedOperation(
-            "node.drain",
-            checks: { _, call in
-                [CheckInvocation("cluster.has_quorum"), CheckInvocation("node.not_primary", [("node", .optional(call.text("node")))])]
-            }
-        ) { state, call in
+        SimulatedOperation("node.drain", checks: onNode { review, leader, node, _ in leader.reviewDrain(&review, node: node) }) {
+            state, call in
             let name = call.text("node") ?? ""
             state.setNode(name, [("drained", .bool(true)), ("connections", .integer(0))])
             return .record([("node", .string(name)), ("drained", .bool(true)), ("remaining_sessions", .integer(0))])
@@ -76,7 +62,8 @@ extension SimulatedOperation {
             }
             return .record([("node", .string(name)), ("summary", .string("the tags of \(name) are changed"))])
         },
-        SimulatedOperation("node.fence") { state, call in
+        SimulatedOperation("node.fence", checks: onNode { review, leader, node, _ in leader.reviewFence(&review, node: node) }) {
+            state, call in
             let name = call.text("node") ?? ""
             state.fenceNode(name)
             state.refreshHealth()
@@ -103,7 +90,13 @@ extension SimulatedOperation {
             state.clearHold()
             return .record([("node", .optional(call.text("node"))), ("active", .bool(false)), ("until", .null)])
         },
-        SimulatedOperation("node.restart") { state, call in
+        SimulatedOperation(
+            "node.restart",
+            checks: onNode { review, leader, node, call in
+                // The other forms are judged when they begin, or by the node itself.
+                if !call.flag("daemon"), !call.flag("pending"), call.text("at") == nil { leader.reviewRestart(&review, node: node) }
+            }
+        ) { state, call in
             let node = call.text("node")
             if !call.flag("daemon") {
                 for name in state.nodeNames where node == nil || node == name { state.setNode(name, [("pending_restart", .bool(false))]) }
@@ -123,11 +116,7 @@ extension SimulatedOperation {
     static let data = [
         SimulatedOperation(
             "node.reinit",
-            checks: { _, call in
-                let node: [(String, JSONValue)] = [("node", .optional(call.text("node")))]
-                return [CheckInvocation("node.not_primary", node)]
-                    + (call.text("from").map { [CheckInvocation("node.healthy", [("node", .string($0))])] } ?? [])
-            }
+            checks: onNode { review, leader, node, _ in leader.reviewReinitialization(&review, node: node) }
         ) { state, call in
             let name = call.text("node") ?? ""
             let source = call.text("from") ?? state.primary

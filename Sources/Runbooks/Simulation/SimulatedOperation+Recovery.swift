@@ -4,14 +4,14 @@ import Operations
 /// What is done on a machine while its daemon is stopped, and what is kept of the cluster's state.
 extension SimulatedOperation {
     static let recovery = [
-        SimulatedOperation("node.reset", checks: { _, _ in [CheckInvocation("service.stopped")] }) { state, _ in
+        SimulatedOperation("node.reset", requires: { _ in ["service.stopped"] }) { state, _ in
             if !state["local"].isNull {
                 state["local.data_dir"] = .string("empty")
                 for path in ["local.cluster_id", "local.epoch", "local.last_term", "local.last_index"] { state[path] = .null }
             }
             return .record([("moved_to", .string("simulated.reset"))])
         },
-        SimulatedOperation("restore.bootstrap", checks: { _, _ in [CheckInvocation("service.stopped")] }) { state, _ in
+        SimulatedOperation("restore.bootstrap", requires: { _ in ["service.stopped"] }) { state, _ in
             state.replaceLocal(by: "restored")
             return state.restored
         },
@@ -19,7 +19,7 @@ extension SimulatedOperation {
             state.putLocalBack()
             return .record([("moved_to", .string("simulated.undone"))])
         },
-        SimulatedOperation("raft.recover", checks: { _, _ in [CheckInvocation("service.stopped")] }) { state, call in
+        SimulatedOperation("raft.recover", requires: { _ in ["service.stopped"] }) { state, call in
             if call.flag("undo") {
                 state.putLocalBack()
                 return .record([("moved_to", .string("simulated.undone"))])
@@ -40,7 +40,7 @@ extension SimulatedOperation {
     static let backups = [
         SimulatedOperation(
             "backup.create",
-            checks: { _, call in call.flag("offline") || call.flag("stale") ? [] : [CheckInvocation("cluster.has_quorum")] }
+            requires: { call in call.flag("offline") || call.flag("stale") ? [] : ["cluster.has_quorum"] }
         ) { state, call in
             let number = (state["backup.count_good"].integer ?? 0) + 1
             let id = "simulated-\(number)"

@@ -6,17 +6,13 @@ extension SimulatedOperation {
     static let roles = [
         SimulatedOperation(
             "switchover",
-            checks: { state, call in
-                guard let target = call.target else { return [] }
-                let node: [(String, JSONValue)] = [("node", .string(target))]
-                return [
-                    CheckInvocation("cluster.has_quorum"), CheckInvocation("no_operation_in_progress"),
-                    CheckInvocation("node.is_replica", node), CheckInvocation("node.healthy", node),
-                    CheckInvocation("replica.caught_up", node + (call.arguments["max_lag"].map { [("max_lag", $0)] } ?? [])),
-                    CheckInvocation("no_long_transaction", call.arguments["max_transaction"].map { [("max", $0)] } ?? []),
-                    CheckInvocation("no_base_backup"), CheckInvocation("replay_running", node),
-                    CheckInvocation("replica.has_logical_slots", node),
-                ]
+            checks: { review, leader, call in
+                guard call.arguments.unknownReasonInside == nil else { return }
+                let best = leader.switchoverCandidates.min { $0.lagBytes < $1.lagBytes }
+                leader.reviewSwitchover(
+                    &review, target: call.target.flatMap { NodeName($0) } ?? best?.name,
+                    maxLagBytes: call.arguments["max_lag"].flatMap { SizeValue($0.plainText) }?.bytes,
+                    maxTransactionSeconds: call.arguments["max_transaction"].flatMap { $0.decimal ?? DurationValue($0.plainText)?.seconds })
             }
         ) { state, call throws(BastionError) in
             let old = state.primary
@@ -30,13 +26,10 @@ extension SimulatedOperation {
         },
         SimulatedOperation(
             "failover",
-            checks: { state, call in
-                guard let target = call.target else { return [] }
-                let node: [(String, JSONValue)] = [("node", .string(target))]
-                // A second writable server is kept by appointing it: it is no replica, and not healthy as things stand.
-                let isSecondPrimary = state.field("role", of: target).string == "primary" && state.primary != target
-                return [CheckInvocation("cluster.has_quorum"), CheckInvocation("no_operation_in_progress")]
-                    + (isSecondPrimary ? [] : [CheckInvocation("node.is_replica", node), CheckInvocation("node.healthy", node)])
+            checks: { review, leader, call in
+                guard call.arguments.unknownReasonInside == nil else { return }
+                let acceptsAnyLoss = call.flag("allow_unknown_loss")
+                leader.reviewFailover(&review, target: call.target.flatMap { NodeName($0) }, acceptsUnverifiedData: acceptsAnyLoss)
             }
         ) { state, call throws(BastionError) in
             let old = state.primary
@@ -66,7 +59,7 @@ extension SimulatedOperation {
     ]
 
     static let pauses = [
-        SimulatedOperation("pause", checks: { _, _ in [CheckInvocation("cluster.has_quorum")] }) { state, call in
+        SimulatedOperation("pause", requires: { _ in ["cluster.has_quorum"] }) { state, call in
             state["paused.active"] = .bool(true)
             state["paused.since"] = .string(state.capturedAt)
             state["paused.until"] = call.text("for").flatMap { DurationValue($0) }.map { state.time(after: $0.seconds) } ?? .null

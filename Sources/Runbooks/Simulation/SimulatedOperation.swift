@@ -4,18 +4,27 @@ import Operations
 /// What an operation does, as a pure function of the state document: for plans and tests. Live runs never ask it.
 package struct SimulatedOperation: Sendable {
     package typealias Change = @Sendable (inout SimulatedState, OperationInvocation) throws(BastionError) -> JSONValue
+    typealias Review = @Sendable (inout ChangeReview, ChangeChecks, OperationInvocation) -> Void
 
     private let operation: String
-    /// The checks the operation itself refuses with, with their arguments.
-    private let checks: @Sendable (SimulatedState, OperationInvocation) -> [CheckInvocation]
+    /// The named checks that must not fail.
+    private let requirements: @Sendable (OperationInvocation) -> [String]
+    /// What the Raft leader asks besides.
+    private let checks: Review?
     /// Changes the document and gives the operation's outputs.
     private let simulate: Change
 
-    init(
-        _ operation: String, checks: @escaping @Sendable (SimulatedState, OperationInvocation) -> [CheckInvocation] = { _, _ in [] },
-        _ simulate: @escaping Change
-    ) {
+    init(_ operation: String, requires: @escaping @Sendable (OperationInvocation) -> [String] = { _ in [] }, _ simulate: @escaping Change) {
         self.operation = operation
+        requirements = requires
+        checks = nil
+        self.simulate = simulate
+    }
+
+    /// An operation that needs the Raft leader.
+    init(_ operation: String, checks: @escaping Review, _ simulate: @escaping Change) {
+        self.operation = operation
+        requirements = { _ in ["cluster.has_quorum"] }
         self.checks = checks
         self.simulate = simulate
     }
@@ -28,20 +37,28 @@ package struct SimulatedOperation: Sendable {
         return outputs
     }
 
-    /// How the checks that the operation refuses with end on the document.
-    func judge(_ state: SimulatedState, _ call: OperationInvocation) -> [JudgedEntry] {
-        checks(state, call).compactMap { check in
-            NamedCheck.named(check.id).map { RunEngine.entry($0.judge(state.document, check.arguments), id: check.id) }
+    /// The Raft leader's checks of this call, on the document.
+    package func review(_ call: OperationInvocation, on document: JSONValue, overrides: [String] = []) -> ChangeReview {
+        var review = ChangeReview(overrides: overrides)
+        for check in requirements(call).compactMap(NamedCheck.named) {
+            let result = check.judge(document)
+            let failed = [FailedCheck(id: check.id, actual: result.message)]
+            review.ask(check.id, result.status == .fail ? BastionError(check.refusal, "refused: \(result.message)", checks: failed) : nil)
         }
+        checks?(&review, ChangeChecks(facts: DocumentFacts(document: document).facts), call)
+        return review
     }
 
-    /// What the operation would be refused with; nil when nothing stands against it.
-    static func refusal(_ checks: [JudgedEntry], _ request: StepRequest) -> BastionError? {
-        let failed = checks.filter { $0.status == "fail" && !request.overrides.contains($0.id) }
-        guard let first = failed.first else { return nil }
-        return BastionError(
-            NamedCheck.named(first.id)?.refusal ?? .preconditionFailed, "\(request.invocation.operation) refused: \(first.message)",
-            checks: failed.map { FailedCheck(id: $0.id, status: $0.status, path: $0.path, actual: $0.actual, expected: $0.expected) })
+    /// For an operation on the node that `argument` names. A name that is not known yet is not judged.
+    static func onNode(
+        _ argument: String = "node",
+        _ checks: @escaping @Sendable (inout ChangeReview, ChangeChecks, ClusterFacts.Node, OperationInvocation) -> Void
+    ) -> Review {
+        { review, leader, call in
+            guard let name = call.text(argument).flatMap({ NodeName($0) }) else { return }
+            guard let node = leader.facts.node(named: name) else { return review.ask("node.exists", leader.notFound(name)) }
+            checks(&review, leader, node, call)
+        }
     }
 
     private static let all: [String: SimulatedOperation] = {
@@ -52,16 +69,5 @@ package struct SimulatedOperation: Sendable {
     /// Every operation has one; a read changes nothing and has no outputs that can be known.
     package static func of(_ operation: String) -> SimulatedOperation {
         all[operation] ?? SimulatedOperation(operation) { _, _ in .object([]) }
-    }
-}
-
-/// A named check with its arguments.
-struct CheckInvocation {
-    let id: String
-    let arguments: JSONValue
-
-    init(_ id: String, _ arguments: [(String, JSONValue)] = []) {
-        self.id = id
-        self.arguments = .record(arguments)
     }
 }

@@ -35,6 +35,8 @@ package struct SimulatedState: Sendable, Hashable {
     package mutating func setNode(_ name: String, _ fields: [(String, JSONValue)]) {
         var all = nodes
         guard let place = all.firstIndex(where: { $0["name"]?.string == name }) else { return }
+        // It described the node as it was; `DocumentFacts` derives a new one from the other fields.
+        all[place].removeMember("assessment")
         for (path, value) in fields { all[place].set(value, at: SimulatedState.keys(path)) }
         nodes = all
     }

@@ -125,15 +125,17 @@ package final class SimulatedWorld: RunWorld {
         makeContext(context)
         guard var state = states[context] else { return .failure(BastionError(.notFound, "there is no context \"\(context)\"")) }
         let operation = SimulatedOperation.of(request.invocation.operation)
-        let checks = operation.judge(state, request.invocation)
+        let review = operation.review(request.invocation, on: state.document, overrides: request.overrides)
+        let checks = review.checks.map { JudgedEntry(id: $0.id, level: "block", status: $0.ok ? "pass" : "fail", message: $0.message) }
         let isSo = OperationEffect.of(request.invocation.operation).isSatisfied(state.document, request.invocation)
-        if !isPlan, !isSo, request.isMutating, let refusal = SimulatedOperation.refusal(checks, request) { return .failure(refusal) }
+        let refusal = isSo || !request.isMutating ? nil : review.refusal
+        if !isPlan, let refusal { return .failure(refusal) }
         do throws(BastionError) {
             let output = try operation.perform(on: &state, request.invocation)
             calls.append(
                 SimulatedCall(
                     request: request, output: output, changes: StateDifference.between(states[context]?.document ?? .null, state.document),
-                    checks: checks))
+                    checks: isSo ? [] : checks, refusal: refusal))
             states[context] = state
             executions.append(
                 RunExecution(
@@ -208,6 +210,8 @@ package struct SimulatedCall: Sendable, Hashable {
     package var output: JSONValue
     package var changes: [StateDifference]
     package var checks: [JudgedEntry]
+    /// In a plan: what the Raft leader would answer instead.
+    var refusal: BastionError?
 }
 
 /// Something that goes wrong on purpose.

@@ -1,0 +1,84 @@
+/// What `ChangeChecks` reads. The Raft leader takes it from its state and reports; a plan takes it from a state document.
+package struct ClusterFacts: Sendable {
+    package struct Node: Sendable {
+        package var name: NodeName
+        package var assessment: NodeAssessment
+        package var isWitness: Bool = false
+        package var isDrained: Bool = false
+        package var isVoter: Bool = false
+        /// It answers the Raft leader.
+        package var isInContact: Bool = false
+        package var isStreaming: Bool = false
+        package var lagBytes: UInt64 = 0
+        package var isReplayPaused: Bool = false
+        package var longestTransactionSeconds: Double = 0
+        package var isBaseBackupRunning: Bool = false
+        /// A restart, rewind or clone that has not ended.
+        package var job: (id: String, kind: String)?
+
+        package init(name: NodeName, assessment: NodeAssessment) {
+            self.name = name
+            self.assessment = assessment
+        }
+    }
+
+    package struct Operation: Sendable {
+        package var id: String
+        package var kind: String
+        package var phase: String
+        package var from: NodeName?
+        package var to: NodeName?
+        package var isAutomatic: Bool
+
+        package init(id: String, kind: String, phase: String, from: NodeName?, to: NodeName?, isAutomatic: Bool) {
+            self.id = id
+            self.kind = kind
+            self.phase = phase
+            self.from = from
+            self.to = to
+            self.isAutomatic = isAutomatic
+        }
+
+        /// The new primary serves, and only the replicas still have to follow it.
+        var isSettling: Bool { phase == "settle" }
+        /// An automatic failover that has appointed nobody yet: an operator who knows more may replace it.
+        package var isWaitingForProof: Bool { kind == "failover" && isAutomatic && phase == "pledge" }
+    }
+
+    package enum PrimaryPhase: Sendable { case assigned, serving, ended }
+
+    package var nodes: [Node] = []
+    package var primary: (name: NodeName, phase: PrimaryPhase)?
+    package var operation: Operation?
+    package var hasRestartHold: Bool = false
+    /// The cluster that this one follows as a standby cluster.
+    package var upstream: String?
+
+    package init() {}
+
+    package func node(named name: NodeName) -> Node? { nodes.first { $0.name == name } }
+
+    package func isPrimary(_ name: NodeName) -> Bool { primary?.name == name && primary?.phase != .ended }
+}
+
+/// What the checks need to know of a node beyond the other fields of the state document.
+package struct NodeAssessment: Sendable, Codable, Hashable {
+    /// Whether its data may be promoted: `ready`, or why not.
+    package var standing: String
+    /// Its tags rule it out as the primary.
+    package var barred: Bool = false
+    /// Its daemon and guard have reported recently.
+    package var reporting: Bool = false
+    /// `primary` or `standby`; absent unless its server has answered recently.
+    package var serverRole: String?
+    /// Why the node itself declines to become the primary.
+    package var unfitReason: String?
+    /// Its postmaster was stopped by a signal.
+    package var suspended: Bool = false
+    /// It has this cluster's data, which no primary is left to verify.
+    package var unverifiedData: Bool = false
+    /// Why a logical slot of the primary cannot be synchronized to it.
+    package var slotObstacle: String?
+
+    package init(standing: String) { self.standing = standing }
+}

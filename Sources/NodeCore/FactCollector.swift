@@ -1,0 +1,78 @@
+import ClusterModel
+import FailoverCore
+import RaftCore
+
+/// Reduces a node's state and reports to what `ChangeChecks` reads.
+struct FactCollector {
+    let node: BastionNode
+    let now: ClockStamp
+
+    private var state: ClusterState { node.state }
+
+    var facts: ClusterFacts {
+        var facts = ClusterFacts()
+        facts.nodes = state.sortedNodes.map(facts(of:))
+        facts.primary = state.primary.map { ($0.node, $0.phase == .serving ? .serving : $0.phase == .ended ? .ended : .assigned) }
+        facts.operation = state.operation.map(\.facts)
+        facts.hasRestartHold = state.hold != nil
+        facts.upstream = node.standbyView?.upstream.address
+        return facts
+    }
+
+    func facts(of record: NodeRecord) -> ClusterFacts.Node {
+        let server = ServerID(rawValue: record.memberID.rawValue)
+        let report: NodeReport? = report(of: record.name)
+        let own: ServerFacts? = report?.facts?.server
+        var facts = ClusterFacts.Node(name: record.name, assessment: assessment(of: record))
+        facts.isWitness = record.kind != .data
+        facts.isDrained = record.drained
+        facts.isVoter = node.raft.membership.voters.contains(server)
+        facts.isInContact = node.contact(with: server) == .answers
+        facts.isStreaming = report?.isStreaming == true
+        facts.lagBytes = (primaryServer?.flushLSN ?? .zero) - (own?.replayedLSN ?? .zero)
+        facts.isReplayPaused = own?.isReplayPaused == true
+        facts.longestTransactionSeconds = own?.longestTransactionSeconds ?? 0
+        facts.isBaseBackupRunning = own?.isBaseBackupRunning == true
+        facts.job = state.openJob(on: record.name).map { ($0.id, $0.type.rawValue) }
+        return facts
+    }
+
+    func assessment(of record: NodeRecord) -> NodeAssessment {
+        let report: NodeReport? = report(of: record.name)
+        var assessment = NodeAssessment(standing: record.standing.rawValue)
+        assessment.barred = state.isBarred(record)
+        assessment.reporting = report?.guardStatus != nil
+        assessment.serverRole = report?.facts?.server.map { $0.isInRecovery ? "standby" : "primary" }
+        assessment.unfitReason = report?.unfitToLead
+        assessment.suspended = report?.facts?.refusesSessions == true
+        assessment.unverifiedData = state.primary.flatMap { node.unverifiedData(of: record, $0) } != nil
+        let lost: [SlotForecast.Fate] = slotFates(on: record.name).filter { $0.state == .impossible }
+        assessment.slotObstacle = lost.first.map { (first: SlotForecast.Fate) -> String in
+            let names: String = lost.map { "\"\($0.slot)\"" }.joined(separator: ", ")
+            return "logical slot \(names) cannot be carried to \"\(record.name)\": \(first.reason ?? "not known why")"
+        }
+        return assessment
+    }
+
+    func slotFates(on replica: NodeName) -> [SlotForecast.Fate] {
+        guard let primary = state.primary, primary.node != replica, let server = primaryServer, let report = report(of: replica) else {
+            return []
+        }
+        return SlotForecast.fates(of: server, on: report, under: primary.token)
+    }
+
+    private var primaryServer: ServerFacts? { state.primary.flatMap { report(of: $0.node) }?.facts?.server }
+
+    private func report(of name: NodeName) -> NodeReport? { node.currentReport(of: name, at: now) }
+}
+
+extension OperationRecord {
+    var facts: ClusterFacts.Operation {
+        ClusterFacts.Operation(id: id, kind: kind.rawValue, phase: phase.rawValue, from: from, to: to, isAutomatic: isAutomatic)
+    }
+}
+
+extension BastionNode {
+    var factCollector: FactCollector { FactCollector(node: self, now: now) }
+    var changeChecks: ChangeChecks { ChangeChecks(facts: factCollector.facts) }
+}
