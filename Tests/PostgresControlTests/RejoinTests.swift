@@ -42,18 +42,18 @@ struct RejoinTests {
 
     @Test func `WAL that waits for the archive gets there before a copy replaces it, or is kept (D46)`() async {
         await #expect(processExitsWith: .success) {
-            try await withNodes("node-1", "node-2") { nodes in
-                let (old, new) = (nodes[0], nodes[1])
+            try await withNodes("node-1", "node-2", "node-3") { nodes in
+                let (old, new, third) = (nodes[0], nodes[1], nodes[2])
                 let archive = old.server.socketDirectory + "/archive"
                 try await old.perform(.initialize)
                 // Found only where the server looks for programs.
                 let command = "pg_controldata --version > /dev/null && cp %p \(archive)/%f"
-                let configuration = old.input.dataDirectory + "/postgresql.conf"
-                func configure(_ lines: String) throws {
+                func configure(_ lines: String, on node: TestNode) throws {
+                    let configuration = node.input.dataDirectory + "/postgresql.conf"
                     let text = try String(contentsOfFile: configuration, encoding: .utf8)
                     try Data((lines + "\n" + text).utf8).write(to: URL(filePath: configuration))
                 }
-                try configure("archive_mode = on\narchive_command = '\(command)'")
+                try configure("archive_mode = on\narchive_command = '\(command)'", on: old)
                 try await old.bootstrap()
                 try await new.join(old)
                 let segment = try #require(old.server.query("SELECT pg_walfile_name(pg_current_wal_lsn())"))
@@ -77,17 +77,19 @@ struct RejoinTests {
 
                 // Version 14 has no modules.
                 guard let version = new.server.query("SHOW server_version_num").flatMap({ Int($0) }), version >= 150_000 else { return }
-                // A module archives only in a running server: the copy goes on, and somebody is told.
-                try configure("archive_library = 'basic_archive'")
-                let names = try FileManager.default.contentsOfDirectory(atPath: old.input.dataDirectory + "/pg_wal")
+                // A module archives only in a running server: the copy goes on, and somebody is tthird.
+                // On a node that never ran: the old primary's background archiving would race with this for the kept file.
+                try await third.perform(.clone(source: new.endpoint, slot: "node_1"))
+                try configure("archive_library = 'basic_archive'", on: third)
+                let names = try FileManager.default.contentsOfDirectory(atPath: third.input.dataDirectory + "/pg_wal")
                 let waiting = try #require(names.first { $0.count == 24 })
-                try Data().write(to: URL(filePath: old.input.dataDirectory + "/pg_wal/archive_status/\(waiting).ready"))
-                try await old.perform(.clone(source: new.endpoint, slot: "node_1"))
-                let kept = old.input.stateDirectory + "/postgresql/unarchived-wal"
+                try Data().write(to: URL(filePath: third.input.dataDirectory + "/pg_wal/archive_status/\(waiting).ready"))
+                try await third.perform(.clone(source: new.endpoint, slot: "node_1"))
+                let kept = third.input.stateDirectory + "/postgresql/unarchived-wal"
                 #expect(try FileManager.default.contentsOfDirectory(atPath: kept) == [waiting])
-                #expect(await old.adapter.facts().unarchivedWAL?.contains(kept) == true)
+                #expect(await third.adapter.facts().unarchivedWAL?.contains(kept) == true)
                 try FileManager.default.removeItem(atPath: kept)
-                #expect(await old.adapter.facts().unarchivedWAL == nil)
+                #expect(await third.adapter.facts().unarchivedWAL == nil)
             }
         }
     }
