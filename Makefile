@@ -19,6 +19,8 @@ JOBS ?= $(shell echo $$((2 * $$(nproc))))
 FILTER ?=
 # Set SEED to run one seed of the simulator, of `make chaos` or of `make test-recovery` again.
 SEED ?=
+# Of `make runbooks` and `make test-recovery`: the program of release a2fb647, for the upgrade runbooks. It may be packed with xz.
+OLD_PROGRAM ?=
 
 # The backtracer can hang on a crash and hold the pipe for minutes.
 export SWIFT_BACKTRACE = enable=no
@@ -70,7 +72,7 @@ help:
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
 	@echo "make test-upgrade-from PROGRAM=path  a cluster of an older program is upgraded node by node under load"
-	@echo "make runbooks   every runbook's cases: simulated, then on throw-away clusters of real daemons and servers"
+	@echo "make runbooks OLD_PROGRAM=path  every runbook: simulated, in a sandbox, then on machines with the package and sshd (as root)"
 	@echo "make conformance  schemathesis against the API: EXAMPLES=20 per operation"
 	@echo "make deb        the Debian packages pgbastion and pgbastion-dbgsym, in $(RESULTS); make tarball for other systems"
 	@echo "make test-deb   the packages, the image and docs/first-hour.md on machines that install them (as root)"
@@ -124,7 +126,8 @@ IO_TESTS = ^(Secrecy|ProxyServer|BackupArchive|Bastion|RaftIO|HTTPAPI|Operations
 # `swift test` would wait for the other one that runs.
 RUN_TESTS = $(INSTALL_BUILD)/release/pgbastionPackageTests.xctest --testing-library swift-testing
 LAB_PACKAGE = .build/lab-package
-RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) Tests/Recovery/run.py --package $(LAB_PACKAGE)/pgbastion_*.deb
+RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) OLD_PROGRAM=$(abspath $(OLD_PROGRAM)) \
+	Tests/Recovery/run.py --package $(LAB_PACKAGE)/pgbastion_*.deb
 
 # Servers and clusters mostly wait. So the tests are compiled beside the groups that need the program alone, and the scenarios, a third of
 # the time, run beside everything else; what only computes gives way.
@@ -137,6 +140,7 @@ test: begin setup program
 test-program: lab-package
 	@Tests/run.sh "lint" $(MAKE) --no-print-directory lint
 	@SWIFT="$(SWIFT)" Tests/run.sh "the lint script rejects bad files" Tests/Lint/test_lint.py
+	@Tests/run.sh "stored and wire formats match the version" Tests/Formats/formats.py
 	@Tests/run.sh "a cluster's story with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
@@ -251,6 +255,8 @@ runbooks: setup program
 	$(PROGRAM) runbook lint --dir runbooks --strict
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --coverage --strict
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --on sandbox --report markdown=-
+	@$(MAKE) --no-print-directory lab-package
+	$(RUN_RECOVERY) --jobs $(JOBS) '^(runbooks|upgrades)\.' | Tests/Recovery/runbook_table.py
 
 # Outages as a client sees them, against the limits of the product.
 bench: setup program

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """upgrade.py OLD NEW: a cluster of the released program is upgraded node by node under load.
 
-Shown: no failover, no acknowledged row lost, and at the end every member has proven the cluster's secret, so that nobody is let in
-without it and replication is encrypted. OLD may be packed (.xz). As root it goes on as the user postgres.
+Shown: no failover, no restart of PostgreSQL, no acknowledged row lost, and at the end every member has proven the cluster's secret, so
+that nobody is let in without it and replication is encrypted. If `upgrade-check --downgrade` allows it, every node is rolled back and
+upgraded again. Then the upgrade is finalized, and a rollback is refused. OLD may be packed (.xz). As root it goes on as the user postgres.
 """
 import json
 import lzma
@@ -83,17 +84,34 @@ class Cluster:
             raise SystemExit(f"FAILED: node{number} cannot say what a switchover would do: {answer}")
         print(f"node{number}: a switchover would go to {target}; {self.status(number)['raft'].get('leader_id')} leads", flush=True)
 
-    def replace(self, number):
+    def replace(self, number, program):
         pid_file = self.home(number) / "daemon.pid"
         pid = int(pid_file.read_text())
         os.kill(pid, signal.SIGTERM)
         wait(f"the end of the daemon of node{number}", 20, lambda: not is_running(pid))
-        self.start(number)
+        self.start(number, program)
 
-    def start(self, number):
+    def replace_all(self, program, primary, what):
+        for number in order_of(primary):
+            print(f"node{number}: {what}", flush=True)
+            self.replace(number, program)
+            wait(f"a healthy cluster after node{number}", 60, lambda: self.is_healthy(number))
+            if self.primary(number) != primary:
+                raise SystemExit(f"FAILED: {primary} is not the primary any more")
+            if program == self.program:
+                self.rehearse(number, primary)
+
+    def start_times(self):
+        return [self.server(number, "SELECT pg_postmaster_start_time()") for number in range(1, 4)]
+
+    def allows_rollback(self, program):
+        checks = self.ask(1, "upgrade-check", "--downgrade", "--binary", str(program))["data"]["checks"]
+        return next(check["result"] for check in checks if check["id"] == "upgrade.state_schema") != "fail"
+
+    def start(self, number, program):
         with open(self.home(number) / "daemon.log", "a") as log:
             started = subprocess.Popen(
-                [str(self.program), "serve", "--config", str(self.home(number) / "pgbastion.yaml")],
+                [str(program), "serve", "--config", str(self.home(number) / "pgbastion.yaml")],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL, start_new_session=True)
         (self.home(number) / "daemon.pid").write_text(str(started.pid))
 
@@ -142,19 +160,26 @@ def main(old, new):
         cluster.server(number, "ALTER TABLE upgraded OWNER TO chaos")
         for writer in writers:
             writer.start()
-        for number in order_of(primary):
-            print(f"node{number}: upgrading", flush=True)
-            cluster.replace(number)
-            wait(f"a healthy cluster after node{number}", 60, lambda: cluster.is_healthy(number))
-            if cluster.primary(number) != primary:
-                raise SystemExit(f"FAILED: {primary} is not the primary any more")
-            cluster.rehearse(number, primary)
+        start_times = cluster.start_times()
+        cluster.replace_all(new, primary, "upgrading")
         levels = [cluster.home(number) / "state" / "feature-level" for number in order_of(primary)]
         is_closed = lambda: all(level.exists() and level.read_text().split()[1] == "2" for level in levels)
         wait("the decision that nobody is let in without proof", 30, is_closed)
         streams = "SELECT count(*) FILTER (WHERE ssl) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"
         wait("encrypted replication", 60, lambda: cluster.server(number, streams) == "2\n")
         wait("a healthy cluster after it", 20, lambda: cluster.is_healthy(1))
+        has_tags = subprocess.run([released, "node", "tag", "--help"], capture_output=True).returncode == 0
+        if cluster.allows_rollback(released) != has_tags:
+            raise SystemExit("FAILED: only the release that has node tags can read this cluster's log, but upgrade-check disagrees")
+        if has_tags:
+            cluster.replace_all(released, primary, "rolling back")
+            cluster.replace_all(new, primary, "upgrading again")
+        name = cluster.status(1)["cluster"]["name"]
+        if not (answer := cluster.ask(1, "upgrade", "finalize", "--confirm", name)).get("data"):
+            raise SystemExit(f"FAILED: the upgrade was not finalized: {answer}")
+        wait("the refusal of a rollback", 10, lambda: not cluster.allows_rollback(released))
+        if cluster.start_times() != start_times:
+            raise SystemExit("FAILED: PostgreSQL was restarted")
         if cluster.primary() != primary:
             raise SystemExit(f"FAILED: {primary} is not the primary any more")
         for writer in writers:
@@ -166,7 +191,7 @@ def main(old, new):
             raise SystemExit(f"FAILED: {len(lost)} of {len(acknowledged)} acknowledged rows are lost")
         pause = max(after[0] - before[0] for before, after in zip(acknowledged, acknowledged[1:]))
         print(f"ok: {len(acknowledged)} acknowledged rows, none lost; longest pause {pause:.2f} s")
-        print(f"    {primary} stayed the primary; nobody is let in without proof any more; replication is encrypted")
+        print(f"    {primary} stayed the primary; no server was restarted; the upgrade is finalized; replication is encrypted")
     except SystemExit:
         for number in range(1, 4):
             log = (cluster.home(number) / "daemon.log").read_text(errors="replace").splitlines()

@@ -1,0 +1,86 @@
+"""The upgrade runbooks under write load. They need the program of release a2fb647 in OLD_PROGRAM, which may be packed with xz."""
+
+import lzma
+import os
+from pathlib import Path
+
+from Lab import expect, wait
+from runbook_runs import report, run_unattended
+
+OLD_PROGRAM = os.environ.get("OLD_PROGRAM", "")
+PACKAGE = "/root/pgbastion.deb"
+NEW, OLD = "/root/new", "/root/old"
+
+
+def old_cluster(lab):
+    """Three nodes that run the old program. Returns them and the new version. Each has both programs beside the installed one."""
+    packed = Path(OLD_PROGRAM).read_bytes()
+    program = lzma.decompress(packed) if OLD_PROGRAM.endswith(".xz") else packed
+    for name in ("node1", "node2", "node3"):
+        node = lab.machine(name)
+        node.path(OLD).write_bytes(program)
+        node.run(f"chmod 755 {OLD} && cp /usr/bin/pgbastion {NEW} && cp {OLD} /usr/bin/pgbastion")
+    nodes = lab.cluster(3, settings={"api.bind_address": "0.0.0.0"})
+    lab.enable_ssh()
+    wait("the old cluster is at its highest feature level", 60, lambda: "members.upgraded" in nodes[0].run("pgbastion events"), interval=1)
+    lab.start_writes()
+    return nodes, nodes[0].run(f"{NEW} version -o json | jq -r .data.version").strip()
+
+
+def servers(nodes):
+    return [node.sql("SELECT pg_postmaster_start_time(), pg_is_in_recovery()") for node in nodes]
+
+
+def expect_program(nodes, program):
+    for node in nodes:
+        node.run(f"cmp {program} /proc/$(systemctl show --property=MainPID --value pgbastion)/exe")
+
+
+def upgrade_and_roll_back(lab):
+    nodes, version = old_cluster(lab)
+    operator, before = nodes[1], servers(nodes)
+    checksum = operator.run(f"sha256sum {PACKAGE}").split()[0]
+    upgrade = f"rolling-upgrade -p to={version} -p binary={PACKAGE}"
+    wrong = operator.run(f"{NEW} runbook run {upgrade} -p sha256={'0' * 64} --ssh --yes", check=False)
+    expect(wrong.status != 0 and "expected SHA-256" in wrong, "a file with another checksum was accepted")
+    run_unattended(operator, f"pre-upgrade -p to={version} -p binary={PACKAGE}", program=NEW)
+    run_unattended(operator, f"{upgrade} -p sha256={checksum}", program=NEW)
+    expect_program(nodes, NEW)
+    expect("upgrade finalize" in operator.run("pgbastion doctor upgrade", check=False), "doctor does not remind")
+    for node in reversed(nodes):
+        run_unattended(operator, f"rollback-node -p node={node.name} -p to=1.0.0 -p binary={OLD}", program=NEW)
+        lab.wait_healthy(nodes)
+    expect_program(nodes, OLD)
+    run_unattended(operator, f"rolling-upgrade -p to={version} -p binary={NEW}", program=NEW, kills=True)
+    expect_program(nodes, NEW)
+    operator.type("pgbastion upgrade finalize")
+    refused = operator.run(f"pgbastion runbook run rollback-node -p node=node3 -p to=1.0.0 -p binary={OLD} --ssh --yes", check=False)
+    expect(refused.status == 3, "a rollback after `upgrade finalize` was not refused")
+    run_unattended(operator, f"post-upgrade-verify -p to={version}")
+    expect(servers(nodes) == before, "a server was restarted or changed its role")
+
+
+def replace_containers(lab):
+    """A machine stands for the container: it is shut down, gets the new program, and boots with the same volumes."""
+    nodes, version = old_cluster(lab)
+    operator = lab.machine("operator", watched=False)
+    operator.write("/root/token", nodes[0].read("/etc/pgbastion/api-token"), mode=0o600)
+    addresses = " ".join(f"--addr https://{node.address}:8080" for node in nodes)
+    operator.type(f"pgbastion context add main {addresses} --token-file /root/token")
+    command = f"pgbastion runbook run container-upgrade -p to={version} -p target=node2 --yes --context main"
+    operator.run(f"install -d /var/lib/pgbastion; ({command}; echo run exited with $?) >run.log 2>&1 </dev/null &")
+    waiting = list(nodes)
+    while waiting:
+        log = wait("an instruction", 300, lambda: [n for n in waiting if f"On the host of {n.name}:" in operator.read("/root/run.log")])
+        waiting.remove(node := log[0])
+        node.run(f"systemctl stop pgbastion && install {NEW} /usr/bin/pgbastion")
+        node.power_off()
+        node.power_on()
+    wait("the end of the run", 300, lambda: "run exited with" in operator.read("/root/run.log"))
+    lab.log(operator.read("/root/run.log"))
+    expect(report(operator, "container-upgrade") == 3, "not every container was replaced")
+    expect_program(nodes, NEW)
+    expect(lab.primary() is nodes[1], "node2 is not the primary")
+
+
+GENERATED_TESTS = {test.__name__: test for test in (upgrade_and_roll_back, replace_containers)} if OLD_PROGRAM else {}
