@@ -115,8 +115,12 @@ final class LiveWorld: RunWorld {
         if executor.restartsThroughDaemon(request.invocation) {
             let input = JSONValue.record([("node", .optional(request.invocation.text("node"))), ("daemon", .bool(true))])
             let answer = await invoke("node.restart", input, context: request.context, timeout: request.timeout, key: request.key)
-            if case .success(let output) = answer { show(text: output["summary"]?.string ?? "", of: request) }
-            return answer
+            switch answer {
+            case .success(let output):
+                show(text: output["summary"]?.string ?? "", of: request)
+                return answer
+            case .failure(let error): guard error.code == .unavailable else { return answer }
+            }
         }
         do throws(BastionError) {
             let output = try await executor.perform(request.invocation, timeout: request.timeout)
