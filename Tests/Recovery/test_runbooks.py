@@ -79,11 +79,13 @@ def test_incidents(lab):
 def test_split_brain(lab):
     """A replica that is promoted by hand is fenced by its guard before anyone can type a command, so the runbook can only refuse."""
     node3 = lab.machine("node3", watched=False)
-    node1, _, _ = lab.cluster(3)
+    nodes = node1, _, _ = lab.cluster(3)
     lab.write(10)
-    node3.sql("SELECT pg_promote(false)")
-    wait("node3 is fenced", 60, lambda: "fenc" in node3.journal("--unit=pgbastion"))
-    wait("no split brain", 60, lambda: not node1.status()["split_brain"])
+    started = node3.sql("SELECT pg_postmaster_start_time()")
+    # The guard may end the session before it gets its answer.
+    node3.run("psql -p 5434 -c 'SELECT pg_promote()'", user="postgres", check=False)
+    wait("node3's server was stopped", 60, lambda: node3.sql("SELECT pg_postmaster_start_time()") != started)
+    lab.wait_healthy(nodes)
     expect(node1.run("pgbastion runbook run resolve-split-brain -p keep=node1 --confirm main", check=False).status == 3, "it ran")
     report(node1, "resolve-split-brain", expected="failed", result="refused: the guard had already fenced the second server")
     expect(lab.primary() is node1, "node1 is not the primary")

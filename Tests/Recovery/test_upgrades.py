@@ -64,15 +64,22 @@ def replace_containers(lab):
     """A machine stands for the container: it is shut down, gets the new program, and boots with the same volumes."""
     nodes, version = old_cluster(lab)
     operator = lab.machine("operator", watched=False)
-    operator.write("/root/token", nodes[0].read("/etc/pgbastion/api-token"), mode=0o600)
+    for path in ("/etc/pgbastion/pgbastion.yaml", "/etc/pgbastion/api-token"):
+        operator.write(path, nodes[0].read(path), mode=0o600)
     addresses = " ".join(f"--addr https://{node.address}:8080" for node in nodes)
-    operator.type(f"pgbastion context add main {addresses} --token-file /root/token")
+    operator.type(f"pgbastion context add main {addresses} --token-file /etc/pgbastion/api-token")
     command = f"pgbastion runbook run container-upgrade -p to={version} -p target=node2 --yes --context main"
     operator.run(f"install -d /var/lib/pgbastion; ({command}; echo run exited with $?) >run.log 2>&1 </dev/null &")
     waiting = list(nodes)
+
+    def next_node():
+        log = operator.read("/root/run.log")
+        return "run exited" in log or next((node for node in waiting if f"On the host of {node.name}:" in log), None)
+
     while waiting:
-        log = wait("an instruction", 300, lambda: [n for n in waiting if f"On the host of {n.name}:" in operator.read("/root/run.log")])
-        waiting.remove(node := log[0])
+        node = wait("an instruction", 300, next_node)
+        expect(node in waiting, f"the run has ended early:\n{operator.read('/root/run.log')}")
+        waiting.remove(node)
         node.run(f"systemctl stop pgbastion && install {NEW} /usr/bin/pgbastion")
         node.power_off()
         node.power_on()
