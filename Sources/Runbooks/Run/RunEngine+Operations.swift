@@ -64,9 +64,14 @@ extension RunEngine {
                 return .succeeded(.record([("already_so", .bool(false))]), "reconciled")
             }
             if !request.isMutating { return nil }
-            if case .unknown = outcome, RunEngine.definition(request.invocation.operation)?.isIdempotent ?? true { return nil }
+            if case .unknown = outcome, RunEngine.isSafeToRepeat(request.invocation.operation) { return nil }
             return .failed(unknown(step, frame), nil)
         }
+    }
+
+    /// A backup is not idempotent, but a second one does no harm.
+    private static func isSafeToRepeat(_ operation: String) -> Bool {
+        operation == "backup.create" || definition(operation)?.isIdempotent ?? true
     }
 
     private func unknown(_ step: RunbookStep, _ frame: RunFrame) -> StepFailure {
