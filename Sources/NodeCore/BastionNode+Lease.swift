@@ -163,6 +163,11 @@ extension BastionNode {
             answer(.holdGranted(id: id, token), to: from)
             return
         }
+        // No hold is granted during an operation, and one that only waits for late replicas may outlast the daemon's stop.
+        if let operation = state.operation, operation.phase == .settle {
+            let message = "\(primary.node) is the primary (timeline \(primary.timeline))"
+            propose(.finishOperation(id: operation.id, result: .succeeded, message: message), rules: ["SE10"])
+        }
         let record = HoldRecord(
             id: id, token: token, guardIncarnation: incarnation, durationMilliseconds: milliseconds,
             reason: isOrdered ? "an operator's hold on \(primary.node)" : "restart of the daemon on \(primary.node)",
