@@ -45,7 +45,7 @@ import Testing
         #expect(!definition.examples.isEmpty)
         for parameter in definition.parameters {
             #expect(!parameter.help.isEmpty)
-            #expect(parameter.name.utf8.allSatisfy { (97...122).contains($0) || $0 == UInt8(ascii: "_") })
+            #expect(parameter.name.wholeMatch(of: /[a-z][a-z0-9_]*/) != nil)
             #expect(parameter.kind != .choice || !parameter.choices.isEmpty)
         }
         let positions = definition.parameters.compactMap(\.position)
