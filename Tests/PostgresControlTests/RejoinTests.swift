@@ -79,6 +79,7 @@ struct RejoinTests {
                 guard let version = new.server.query("SHOW server_version_num").flatMap({ Int($0) }), version >= 150_000 else { return }
                 // A module archives only in a running server: the copy goes on, and somebody is tthird.
                 // On a node that never ran: the old primary's background archiving would race with this for the kept file.
+                try await third.adapter.adopt(secrets: try #require(try await new.adapter.secrets()))
                 try await third.perform(.clone(source: new.endpoint, slot: "node_1"))
                 try configure("archive_library = 'basic_archive'", on: third)
                 let names = try FileManager.default.contentsOfDirectory(atPath: third.input.dataDirectory + "/pg_wal")
