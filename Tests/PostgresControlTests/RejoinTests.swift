@@ -81,6 +81,7 @@ struct RejoinTests {
                 // On a node that never ran: the old primary's background archiving would race with this for the kept file.
                 try await third.adapter.adopt(secrets: try #require(try await new.adapter.secrets()))
                 try await third.perform(.clone(source: new.endpoint, slot: "node_1"))
+                try await third.perform(.prepareStandby(third.settings(following: new)))
                 try configure("archive_library = 'basic_archive'", on: third)
                 let names = try FileManager.default.contentsOfDirectory(atPath: third.input.dataDirectory + "/pg_wal")
                 let waiting = try #require(names.first { $0.count == 24 })
