@@ -20,6 +20,8 @@ preconditions:
   - id: node-lost
     that: { path: "nodes[*]", none: { name: { equals: "${params.node}" }, healthy: { equals: true }, raft.suffrage: { equals: voter } } }
     message: "${params.node} is a healthy voter"
+    # After its reset, the node may rejoin by itself before the run is resumed.
+    recheck: false
     hint: "Nothing needs to be done: see `pgbastion peers`."
 steps:
   - id: approve
