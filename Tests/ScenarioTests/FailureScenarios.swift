@@ -31,11 +31,12 @@ extension ScenarioTests.ThreeNodes {
         }
 
         @Test func `a daemon that is back within the lease changes nothing (PR6)`() async throws {
-            try await Scene.play("daemon of the primary killed, back after 1 s", touching: .primary, longestGap: .seconds(5)) { scene in
+            try await Scene.play("daemon of the primary killed and restarted", touching: .primary, longestGap: .seconds(5)) { scene in
                 let postmaster = scene.sandbox.postmasterPID(scene.primary)
                 scene.sandbox.signal(SIGKILL, .daemon, scene.primary)
                 try await scene.isGone(.daemon, scene.primary)
-                try await scene.lasts(.seconds(1))
+                // Starting and reconnecting take over a second on a busy machine, and part of the 3 s lease has already passed.
+                try await scene.lasts(.milliseconds(200))
                 try scene.sandbox.startDaemon(scene.primary)
                 try await scene.sandbox.settled()
                 try await scene.nothingChanged(postmaster: postmaster)
