@@ -188,12 +188,12 @@ extension BastionNode {
         guard let duty = address, duty.settings.follows == .leader, isReadyLeader,
             duty.roundAskedAt.map({ now.since($0) >= AddressDuty.roundInterval }) ?? true
         else { return }
-        nextReadContext += 1
+        let context: UInt64 = reads.allocateContext()
         address?.roundAskedAt = now
         // Limit: rounds of this term that are not complete; an old one would only prove less.
         if duty.rounds.count >= 16, let oldest = duty.rounds.keys.min() { address?.rounds[oldest] = nil }
-        address?.rounds[nextReadContext] = now
-        raft.read(context: nextReadContext)
+        address?.rounds[context] = now
+        raft.read(context: context)
     }
 
     /// Returns whether the round was one of the address's.

@@ -6,10 +6,10 @@ extension BastionNode {
     /// - Returns: Whether one was proposed.
     mutating func proposeAuthority() -> Bool {
         guard let offer = offeredAuthority, let cluster = state.cluster, cluster.features >= FeatureLevel.proof,
-            state.authority?.certificate == offer.replaces, policyIndex == nil
+            state.authority?.certificate == offer.replaces, !proposals.hasPendingPolicyCommand
         else { return false }
-        policyIndex = propose(.setAuthority(offer), rules: ["RA23"])
-        return policyIndex != nil
+        proposeBlockingPolicy(.setAuthority(offer), rules: ["RA23"])
+        return proposals.hasPendingPolicyCommand
     }
 
     /// The shell makes this node's certificate with it.

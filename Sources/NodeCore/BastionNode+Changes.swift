@@ -27,7 +27,7 @@ extension BastionNode {
         record.lsn = state.lastKnownEnd(of: record, reports, lostAt: now)
         start(record, "failover initiated", id, m)
         // Nothing is decided between the two entries.
-        if raft.lastIndex > raft.appliedIndex { policyIndex = raft.lastIndex }
+        if raft.lastIndex > raft.appliedIndex { proposals.blockPolicy(until: raft.lastIndex) }
     }
 
     mutating func cancelWaitingFailover(because message: String, actor: String, trace: RequestID) {

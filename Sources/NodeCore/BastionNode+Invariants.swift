@@ -24,7 +24,8 @@ extension BastionNode {
         guard ledger?.term == (leads ? raft.term.rawValue : nil) else {
             return "the ledger is of term \(ledger?.term ?? 0), the \(raft.role) of term \(raft.term) (LE8)"
         }
-        guard leads || proposals.isEmpty else { return "\(proposals.count) proposals wait for an answer on a \(raft.role)" }
+        let unanswered: Int = proposals.awaitingReplyCount
+        guard leads || unanswered == 0 else { return "\(unanswered) proposals wait for an answer on a \(raft.role)" }
         guard appliedMembership.index <= raft.appliedIndex else { return "a membership counts before its entry is applied" }
         for effect in effects {
             if let broken = brokenOrder(effect) { return broken }

@@ -36,13 +36,12 @@ extension BastionNode {
     }
 
     private mutating func carry(_ command: ClusterCommand, _ context: PolicyContext) {
-        policyIndex = propose(command, rules: decision.rules, evidence: context.evidence(decision.candidates)) ?? policyIndex
-        policyProposedAt = now
+        proposeBlockingPolicy(command, rules: decision.rules, evidence: context.evidence(decision.candidates))
         logDecision(command, decision.rules)
     }
 
     /// One command of the policy at a time: the next decision sees its result.
-    private var mayDecide: Bool { mayDecideAgain && policyIndex == nil }
+    private var mayDecide: Bool { mayDecideAgain && !proposals.hasPendingPolicyCommand }
 
     private var mayDecideAgain: Bool { policyNotBefore.map { now.raw >= $0.raw } ?? true }
 
@@ -75,8 +74,8 @@ extension BastionNode {
     /// The first leader of a new log founds the cluster and registers itself.
     private mutating func foundCluster() -> Bool {
         guard state.cluster == nil else { return proposeStandby() && registeredSelf() }
-        guard policyIndex == nil, let id = identity.clusterID else { return false }
-        policyIndex = propose(
+        guard !proposals.hasPendingPolicyCommand, let id = identity.clusterID else { return false }
+        proposeBlockingPolicy(
             .initCluster(
                 id: id, epoch: 1, name: identity.clusterName,
                 leaseMilliseconds: policy.settings.leaseMilliseconds ?? LeaseTimes.ofNewCluster.inMilliseconds,
@@ -89,8 +88,8 @@ extension BastionNode {
         let isCurrent =
             own?.memberID == identity.memberID && own?.host == identity.host
             && own?.raftPort == identity.raftPort && own?.postgresPort == identity.postgresPort
-        guard !isCurrent, policyIndex == nil else { return isCurrent || own != nil }
-        policyIndex = propose(
+        guard !isCurrent, !proposals.hasPendingPolicyCommand else { return isCurrent || own != nil }
+        proposeBlockingPolicy(
             .registerNode(
                 NodeRecord(
                     name: identity.name, memberID: identity.memberID, host: identity.host, raftPort: identity.raftPort,
@@ -246,6 +245,6 @@ extension BastionNode {
                 ["members": names])
         default: break
         }
-        policyIndex = policyIndex.flatMap { $0 <= raft.appliedIndex ? nil : $0 }
+        proposals.unblockPolicy(appliedThrough: raft.appliedIndex)
     }
 }

@@ -53,8 +53,7 @@ extension BastionNode {
             return
         }
         noteRelay(of: request, through: from)
-        nextReadContext += 1
-        let context = nextReadContext
+        let context: UInt64 = reads.allocateContext()
         let refusal = ledger?.accept(request, from: request.memberID, context: context, state: state, now: now)
         if let reason = refusal {
             deny(request, reason)

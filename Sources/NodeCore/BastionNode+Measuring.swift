@@ -14,8 +14,8 @@ extension BastionNode {
     }
 
     mutating func measureApplied(_ entry: LogEntry, _ command: ClusterCommand, _ result: ApplyResult, before: ClusterState) {
-        if let proposedAt = proposedAt.removeValue(forKey: entry.index), raft.role == .leader, entry.term == raft.term {
-            measure(.applied(now.since(proposedAt)))
+        if let latency = proposals.stopTimer(for: entry.index, now: now), raft.role == .leader, entry.term == raft.term {
+            measure(.applied(latency))
         }
         guard entry.index > replayTarget, result == .applied else { return }
         switch command {

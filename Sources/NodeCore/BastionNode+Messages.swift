@@ -67,11 +67,11 @@ extension BastionNode {
 
     private mutating func released(_ token: FencingToken, _ incarnation: GuardIncarnation, _ evidence: ReleaseEvidence) {
         guard let primary = state.primary, primary.token == token, primary.guardIncarnation == incarnation,
-            primary.released == nil, policyIndex == nil
+            primary.released == nil, !proposals.hasPendingPolicyCommand
         else { return }
         let release = ClusterCommand.recordRelease(token: token, guardIncarnation: incarnation, evidence: evidence)
-        policyIndex = propose(release, rules: ["LE10", "LE11"])
-        if policyIndex != nil { appoint(behind: release) }
+        proposeBlockingPolicy(release, rules: ["LE10", "LE11"])
+        if proposals.hasPendingPolicyCommand { appoint(behind: release) }
     }
 
     private mutating func received(_ report: NodeReport, from: MemberID) {

@@ -51,7 +51,7 @@ extension BastionNode {
         guard leads != wasLeader || (leads && ledger?.term != raft.term.rawValue) else { return }
         wasLeader = leads
         hasNews = true
-        policyIndex = nil
+        proposals.unblockPolicy()
         if leads {
             ledger = LeaseLedger(term: raft.term.rawValue, becameLeaderAt: now)
             policy = FailoverPolicy(settings: policy.settings)
@@ -112,10 +112,8 @@ extension BastionNode {
                 effects.append(.halt(.internal, "entry \(entry.index) cannot be read by this version: \(error)"))  // RA20
             }
         }
-        for i in confirmedReads.indices.reversed() where confirmedReads[i].index <= raft.appliedIndex {
-            effects.append(.readConfirmed(id: confirmedReads.remove(at: i).id, true))
-        }
-        if let policyIndex, entry.index >= policyIndex { self.policyIndex = nil }
+        for id in reads.removeReady(appliedIndex: raft.appliedIndex) { effects.append(.readConfirmed(id: id, true)) }
+        proposals.unblockPolicy(appliedThrough: entry.index)
         markState(at: entry.index)
         // The shell reads whom to let in when it is told the members, and the state was an old one until now.
         if entry.index == replayTarget { publishedPeers = nil }
@@ -165,20 +163,13 @@ extension BastionNode {
     }
 
     private mutating func finish(_ read: ReadResult) {
-        if let id = linearReads.removeValue(forKey: read.context) {
-            guard let index = read.index else {
-                effects.append(.readConfirmed(id: id, false))
-                return
-            }
-            if index <= raft.appliedIndex {
-                effects.append(.readConfirmed(id: id, true))
-            } else {
-                confirmedReads.append((id, index))
-            }
-            return
+        switch reads.resolve(read, appliedIndex: raft.appliedIndex) {
+        case .answered(let id, let isConfirmed): effects.append(.readConfirmed(id: id, isConfirmed))
+        case .awaitingApply: break
+        case .untracked:
+            if finishAddressRound(context: read.context, confirmed: read.index != nil) { return }
+            finishLease(context: read.context, confirmed: read.index != nil)
         }
-        if finishAddressRound(context: read.context, confirmed: read.index != nil) { return }
-        finishLease(context: read.context, confirmed: read.index != nil)
     }
 
     // MARK: Proposals
@@ -202,8 +193,8 @@ extension BastionNode {
         do {
             switch raft.propose(try StateCodec.encode(entry)) {
             case .success(let receipt):
-                proposedAt[receipt.index] = now
-                if let reply { proposals[receipt.index] = PendingProposal(term: receipt.term, reply: reply) }
+                proposals.startTimer(for: receipt.index, now: now)
+                if let reply { proposals.register(reply, at: receipt.index, term: receipt.term) }
                 return receipt.index
             case .failure(let refusal):
                 if let reply { refuse(reply.id, refusal.asError(leader: leaderName)) }
@@ -215,17 +206,22 @@ extension BastionNode {
         }
     }
 
+    /// Proposes a command that the policy must see applied before it decides again.
+    mutating func proposeBlockingPolicy(_ command: ClusterCommand, rules: [String] = [], evidence: DecisionEvidence? = nil) {
+        if let index = propose(command, rules: rules, evidence: evidence) { proposals.blockPolicy(until: index) }
+    }
+
     /// In the copy that a rehearsal is: what the state would refuse is refused there as well.
     private mutating func applyAtOnce(_ entry: ClusterEntry, _ reply: PendingProposal.Reply?) -> LogIndex {
         let index = raft.lastIndex.next
         let result = state.apply(entry, term: raft.term.rawValue, index: index.rawValue)
-        if let reply { proposals[index] = PendingProposal(term: raft.term, reply: reply) }
+        if let reply { proposals.register(reply, at: index, term: raft.term) }
         answerProposal(at: index, term: raft.term, result)
         return index
     }
 
     private mutating func answerProposal(at index: LogIndex, term: Term, _ result: ApplyResult) {
-        guard let pending = proposals.removeValue(forKey: index) else { return }
+        guard let pending = proposals.remove(at: index) else { return }
         guard pending.term == term else {
             refuse(pending.reply.id, BastionError(.unavailable, "the request was lost in a change of leader", hint: "try again"))
             return
@@ -260,9 +256,7 @@ extension BastionNode {
         let lost = BastionError(
             .unavailable, "this node is no longer the leader; the outcome of the request is not known",
             hint: "look at the status, then try again")
-        for (_, pending) in proposals.sorted(by: { $0.key < $1.key }) { refuse(pending.reply.id, lost) }
-        proposals = [:]
-        proposedAt = [:]
+        for id in proposals.removeAll() { refuse(id, lost) }
         for add in pendingAdds { refuse(add.id, lost) }
         for removal in pendingRemovals { refuse(removal.id, lost) }
         pendingAdds = []
@@ -272,18 +266,6 @@ extension BastionNode {
     package var leaderName: NodeName? {
         raft.leader.flatMap { state.node(MemberID(rawValue: $0.rawValue))?.name }
     }
-}
-
-/// A proposal somebody waits for.
-struct PendingProposal: Sendable {
-    struct Reply: Sendable {
-        var id: UInt64
-        var success: ClusterReply
-        /// Pausing a paused cluster is success.
-        var rejectionMeansAlreadySo = false
-    }
-    var term: Term
-    var reply: Reply
 }
 
 extension ProposalRefusal {

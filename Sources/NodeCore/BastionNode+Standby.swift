@@ -11,8 +11,8 @@ extension BastionNode {
         guard let wanted = policy.settings.standbyUpstream, state.isStandby ? state.operation == nil : mayBeginStandby,
             state.standby?.upstream != wanted
         else { return true }
-        guard policyIndex == nil else { return false }
-        policyIndex = propose(.followCluster(wanted), rules: ["D1"])
+        guard !proposals.hasPendingPolicyCommand else { return false }
+        proposeBlockingPolicy(.followCluster(wanted), rules: ["D1"])
         return false
     }
 

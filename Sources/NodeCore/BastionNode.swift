@@ -31,6 +31,10 @@ package struct BastionNode: Sendable {
     var progressRecorder: ProgressRecorder
     let loggedMembers: LoggedMembers
 
+    // Components: each owns its state, and none knows the node.
+    var proposals: ProposalTracker = ProposalTracker()
+    var reads: ReadTracker = ReadTracker()
+
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
     var wallTime: Int64 = 0
@@ -55,12 +59,6 @@ package struct BastionNode: Sendable {
     var appliedTerm = Term.zero
     var nextActionID: UInt64 = 0
     var actions: [UInt64: PostgresAction] = [:]
-    var nextReadContext: UInt64 = 0
-    var linearReads: [UInt64: UInt64] = [:]
-    var confirmedReads: [(id: UInt64, index: LogIndex)] = []
-    var proposals: [LogIndex: PendingProposal] = [:]
-    var policyIndex: LogIndex?
-    var policyProposedAt: ClockStamp?
     var hookWatch = HookWatch()
     /// What `hooks.before_promotion` said of the last appointment of this node.
     var promotionAnswer: (token: FencingToken, permission: PromotionPermission)?
@@ -105,8 +103,6 @@ package struct BastionNode: Sendable {
     var knownLeader: ServerID?
     /// The last leader there was, for the count of changes.
     var lastLeader: ServerID?
-    /// When this leader proposed what is not applied yet.
-    var proposedAt: [LogIndex: ClockStamp] = [:]
     var ledSince: ClockStamp?
     var transferredAt: ClockStamp?
     var leaseRelay: LeaseRelay?
@@ -247,10 +243,7 @@ package struct BastionNode: Sendable {
         case .pledgePersisted(let ballot): pledgedBallot = max(pledgedBallot, ballot)
         case .request(let id, let request, let metadata, let peer):
             arrived(ArrivedRequest(id: id, request: request, metadata: metadata, peer: peer))
-        case .read(let id):
-            nextReadContext += 1
-            linearReads[nextReadContext] = id
-            raft.read(context: nextReadContext)
+        case .read(let id): raft.read(context: reads.register(requestID: id))
         case .stop: beginStop()
         case .restart(let milliseconds): beginStop(holding: milliseconds)
         case .machineStops: beginMachineStop()
