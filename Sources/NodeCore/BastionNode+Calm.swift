@@ -73,7 +73,7 @@ extension BastionNode {
 
     private var isIdle: Bool {
         stopping == nil && orderedHold == nil && actions.isEmpty && waitingWrite == nil && proposals.isIdle
-            && pendingAdds.isEmpty && pendingRemovals.isEmpty && earlyRequests.isEmpty && awaitedArchives.isEmpty
+            && membershipChanges.isEmpty && earlyRequests.isEmpty && awaitedArchives.isEmpty
             && raft.appliedIndex == raft.lastIndex && observeInterval ?? .seconds(1) == .seconds(1)
     }
 

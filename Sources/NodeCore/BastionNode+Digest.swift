@@ -101,18 +101,11 @@ extension BastionNode {
 
     /// - Parameter index: Of the entry that was applied last.
     mutating func handOutState(_ id: String, at index: LogIndex) {
-        let (placed, membership) = appliedMembership
-        let members = membership.members.compactMap { server -> ArchivedSnapshot.Member? in
-            guard let node = state.node(MemberID(rawValue: server.rawValue)) else { return nil }
-            return ArchivedSnapshot.Member(
-                name: node.name, address: PeerEndpoint(node).address,
-                suffrage: membership.voters.contains(server) ? .voter : .learner)
-        }
         effects.append(
             .archive(
                 ArchivedSnapshot(
                     id: id, state: state, index: index.rawValue, term: appliedTerm.rawValue,
-                    configIndex: placed.rawValue, members: members.sorted { $0.name < $1.name })))
+                    configIndex: appliedMembership.index.rawValue, members: appliedMembership.archivedMembers(state: state))))
     }
 }
 

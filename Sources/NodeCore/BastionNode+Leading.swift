@@ -159,7 +159,7 @@ extension BastionNode {
     private mutating func considerPlacement() {
         if moveTowardsPrimary() { return }
         guard state.primary?.memberID == identity.memberID, state.operation == nil, state.hold == nil,
-            let since = ledSince, now.since(since) >= .seconds(10), !raft.isTransferring, pendingAdds.isEmpty,
+            let since = ledSince, now.since(since) >= .seconds(10), !raft.isTransferring, !membershipChanges.hasPendingAdds,
             transferredAt.map({ now.since($0) >= .seconds(60) }) ?? true
         else { return }
         let fit = raft.progress.sorted { $0.key < $1.key }.first { server, progress in

@@ -48,8 +48,7 @@ extension BastionNode {
     mutating func membershipCommitted(_ entry: LogEntry) {
         do {
             let membership = try Membership(decoding: entry.payload)
-            appliedMembership = (entry.index, membership)
-            isMembershipTold = false
+            appliedMembership.apply(membership, at: entry.index)
             tellMembership()
         } catch {
             effects.append(.halt(.internal, "membership entry \(entry.index) cannot be read: \(error)"))
@@ -58,12 +57,8 @@ extension BastionNode {
 
     /// A member is registered an entry later than it is admitted: who the voters are is told when they have names.
     mutating func tellMembership() {
-        guard !isMembershipTold else { return }
-        let (index, membership) = appliedMembership
-        let names = membership.voters.compactMap { state.node(MemberID(rawValue: $0.rawValue))?.name.rawValue }
-        guard names.count == membership.voters.count else { return }
-        isMembershipTold = true
-        log(.info, "membership.changed", "the voters are \(names.joined(separator: ", "))", ["index": "\(index)"])
+        guard let names = appliedMembership.takeAnnouncement(state: state) else { return }
+        log(.info, "membership.changed", "the voters are \(names.joined(separator: ", "))", ["index": "\(appliedMembership.index)"])
     }
 
     /// The leader as this node knows it.

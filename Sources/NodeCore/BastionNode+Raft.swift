@@ -76,7 +76,7 @@ extension BastionNode {
         do {
             state = try StateCodec.decode(ClusterState.self, snapshot.data)
             appliedTerm = snapshot.term
-            appliedMembership = (snapshot.index, snapshot.membership)
+            appliedMembership.restore(from: snapshot)
             appliedSinceSnapshot = 0
             bytesSinceSnapshot = 0
             // Among what it says may be whom to let in.
@@ -257,10 +257,7 @@ extension BastionNode {
             .unavailable, "this node is no longer the leader; the outcome of the request is not known",
             hint: "look at the status, then try again")
         for id in proposals.removeAll() { refuse(id, lost) }
-        for add in pendingAdds { refuse(add.id, lost) }
-        for removal in pendingRemovals { refuse(removal.id, lost) }
-        pendingAdds = []
-        pendingRemovals = []
+        for id in membershipChanges.removeAll() { refuse(id, lost) }
     }
 
     package var leaderName: NodeName? {

@@ -42,7 +42,7 @@ extension BastionNode {
     /// - Returns: whether leadership moves.
     mutating func moveTowardsPrimary() -> Bool {
         guard let primary = state.primary, let relay = freshRelay(to: primary.memberID), now.since(relay.since) >= LeaseRelay.movesAfter,
-            isOutOfContact(primary.memberID), !raft.isTransferring, pendingAdds.isEmpty,
+            isOutOfContact(primary.memberID), !raft.isTransferring, !membershipChanges.hasPendingAdds,
             transferredAt.map({ now.since($0) >= .seconds(5) }) ?? true
         else { return false }
         let target = ServerID(rawValue: relay.member.rawValue)

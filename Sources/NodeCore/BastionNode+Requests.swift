@@ -2,28 +2,6 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-struct PendingAdd: Sendable {
-    var id: UInt64
-    var record: NodeRecord
-    var trace: RequestID
-    var actor: String
-    var isUpdate: Bool
-    /// The wiped predecessor of the same name, to be removed first (P16).
-    var replaces: NodeRecord?
-    var proposed: LogIndex?
-    var memberIndex: LogIndex?
-    var since: ClockStamp
-}
-
-struct PendingRemoval: Sendable {
-    var id: UInt64
-    var record: NodeRecord
-    var trace: RequestID
-    var actor: String
-    var proposed: LogIndex?
-    var since: ClockStamp
-}
-
 /// Changes that operators ask for, on the leader. Everything that can be refused is refused before anything changes.
 extension BastionNode {
     mutating func handle(_ request: ClusterRequest, id: UInt64, _ m: RequestMetadata, _ peer: PeerIdentity?) {
@@ -144,7 +122,7 @@ extension BastionNode {
             return refuse(id, .refusal("node.unused", "the cluster has \(ClusterState.Caps.nodes) nodes already", nil))
         }
         review.ask("node.unused", nil)
-        pendingAdds.append(
+        membershipChanges.enqueue(
             PendingAdd(
                 id: id, record: record, trace: m.requestID, actor: m.actor, isUpdate: known != nil,
                 replaces: known?.memberID == peer.memberID ? nil : known, since: now))
@@ -152,13 +130,12 @@ extension BastionNode {
     }
 
     mutating func progressAdds() {
-        guard var add = pendingAdds.first else { return }
-        if now.since(add.since) > .seconds(30) {
-            pendingAdds.removeFirst()
+        if let add = membershipChanges.dequeueExpiredAdd(now: now) {
             return refuse(
                 add.id,
                 BastionError(.timeout, "adding \"\(add.record.name)\" did not finish in 30 s", hint: "look at `pgbastion peer list`"))
         }
+        guard var add = membershipChanges.currentAdd else { return }
         let server = ServerID(rawValue: add.record.memberID.rawValue)
         if let old = add.replaces {
             replace(old, &add)
@@ -171,11 +148,11 @@ extension BastionNode {
         } else if !raft.membership.contains(server) {
             if case .success(let receipt) = raft.changeMembership(.addLearner(server)) { add.memberIndex = receipt.index }
         } else if raft.commitIndex >= raft.lastMembershipIndex {
-            pendingAdds.removeFirst()
+            membershipChanges.dequeueAdd()
             log(.info, "membership.added", "node \(add.record.name) is added as a learner", ["request_id": add.trace.rawValue])
             return effects.append(.reply(id: add.id, .success(ClusterReply(summary: "peer added", leader: identity.name))))
         }
-        pendingAdds[0] = add
+        membershipChanges.updateCurrent(add)
     }
 
     private func isOutdated(_ record: NodeRecord) -> Bool {
@@ -227,22 +204,21 @@ extension BastionNode {
         guard isGranted(review, id) else { return }
         // Whoever may move the primary has done so before this request.
         if !isRehearsal, let objection = checks.objection(toRemoving: name) { return refuse(id, objection) }
-        pendingRemovals.append(PendingRemoval(id: id, record: node, trace: m.requestID, actor: m.actor, since: now))
+        membershipChanges.enqueue(PendingRemoval(id: id, record: node, trace: m.requestID, actor: m.actor, since: now))
         progressRemovals()
     }
 
     mutating func progressRemovals() {
-        guard var removal = pendingRemovals.first else { return }
-        if now.since(removal.since) > .seconds(30) {
-            pendingRemovals.removeFirst()
+        if let removal = membershipChanges.dequeueExpiredRemoval(now: now) {
             return refuse(
                 removal.id,
                 BastionError(.timeout, "removing \"\(removal.record.name)\" did not finish in 30 s", hint: "look at `pgbastion peer list`"))
         }
+        guard var removal = membershipChanges.currentRemoval else { return }
         let server = ServerID(rawValue: removal.record.memberID.rawValue)
         if server == raft.id, raft.membership.voters.count > 1 {
             // Leadership moves away first; the new leader takes the repeated request.
-            pendingRemovals.removeFirst()
+            membershipChanges.dequeueRemoval()
             handOver(to: nil)
             return refuse(
                 removal.id,
@@ -250,7 +226,7 @@ extension BastionNode {
         }
         if state.nodes[removal.record.name]?.memberID == removal.record.memberID {
             if let proposed = removal.proposed, proposed <= raft.appliedIndex {
-                pendingRemovals.removeFirst()
+                membershipChanges.dequeueRemoval()
                 return refuse(
                     removal.id, .refusal("node.removable", "\"\(removal.record.name)\" cannot be removed now", "see `pgbastion status`")
                 )
@@ -259,18 +235,18 @@ extension BastionNode {
             removal.proposed = propose(
                 .removeNode(name: removal.record.name, memberID: removal.record.memberID), rules: ["RA11"],
                 actor: removal.actor, trace: removal.trace)
-            pendingRemovals[0] = removal
+            membershipChanges.updateCurrent(removal)
         } else if raft.membership.contains(server) {
             _ = raft.changeMembership(.remove(server))
         } else if raft.commitIndex >= raft.lastMembershipIndex {
-            pendingRemovals.removeFirst()
+            membershipChanges.dequeueRemoval()
             effects.append(.reply(id: removal.id, .success(ClusterReply(summary: "peer removed"))))
         }
     }
 
     /// The replicated state says who belongs; a change that an earlier leader left half done is completed.
     mutating func reconcileMembership() {
-        guard pendingAdds.isEmpty, pendingRemovals.isEmpty, raft.commitIndex >= raft.lastMembershipIndex else { return }
+        guard membershipChanges.isEmpty, raft.commitIndex >= raft.lastMembershipIndex else { return }
         if let node = state.memberNodes.first(where: { !raft.membership.contains(ServerID(rawValue: $0.memberID.rawValue)) }) {
             _ = raft.changeMembership(.addLearner(ServerID(rawValue: node.memberID.rawValue)))
         } else if let gone = raft.membership.members.first(where: { state.tombstones.contains(MemberID(rawValue: $0.rawValue)) }) {

@@ -34,6 +34,8 @@ package struct BastionNode: Sendable {
     // Components: each owns its state, and none knows the node.
     var proposals: ProposalTracker = ProposalTracker()
     var reads: ReadTracker = ReadTracker()
+    var membershipChanges: MembershipChangeQueue = MembershipChangeQueue()
+    var appliedMembership: AppliedMembership
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
@@ -66,8 +68,6 @@ package struct BastionNode: Sendable {
     var planIndex: LogIndex?
     /// When a planned change was refused last.
     var planTriedAt: ClockStamp?
-    var pendingAdds: [PendingAdd] = []
-    var pendingRemovals: [PendingRemoval] = []
     var earlyRequests: [ArrivedRequest] = []
     var decision = PolicyDecision()
     var refusals = RefusalMemory()
@@ -77,9 +77,6 @@ package struct BastionNode: Sendable {
     var stateMarks: [StateMark] = []
     /// Archives that somebody waits for, by the id of their mark.
     var awaitedArchives: [String] = []
-    /// The members as of the applied index.
-    var appliedMembership: (index: LogIndex, membership: Membership)
-    var isMembershipTold = true
     var knownDisagreement = false
     /// The last requests of operators, while this node leads: who asked for what, and why.
     var asked: [AskedRequest] = []
@@ -148,7 +145,8 @@ package struct BastionNode: Sendable {
             id: ServerID(rawValue: identity.memberID.rawValue), settings: settings.raft, durable: durable,
             initialMembership: Membership(), seed: seed)
         replayTarget = raft.lastIndex
-        appliedMembership = (durable.snapshot?.index ?? .zero, durable.snapshot?.membership ?? Membership())
+        appliedMembership = AppliedMembership(
+            index: durable.snapshot?.index ?? .zero, membership: durable.snapshot?.membership ?? Membership())
         policy = FailoverPolicy(settings: settings.policy)
         holder = LeaseHolder(daemon: identity.daemon)
         address = settings.virtualAddress.map(AddressDuty.init)

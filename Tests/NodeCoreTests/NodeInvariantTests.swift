@@ -11,7 +11,7 @@ import Testing
         let bench = try TestNodes("a")
         var node = try #require(bench.nodes["a"])
         #expect(halts(node.step(.tick, now: bench.now, wallTime: 0)).isEmpty)
-        node.appliedMembership.index = LogIndex(1000)
+        node.appliedMembership = AppliedMembership(index: LogIndex(1000), membership: node.appliedMembership.membership)
         let told = halts(node.step(.tick, now: bench.now, wallTime: 0))
         #expect(told == ["broken invariant: a membership counts before its entry is applied"])
     }
