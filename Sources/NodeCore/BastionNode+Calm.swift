@@ -73,7 +73,7 @@ extension BastionNode {
 
     private var isIdle: Bool {
         stopping == nil && orderedHold == nil && actions.isEmpty && waitingWrite == nil && proposals.isIdle
-            && membershipChanges.isEmpty && earlyRequests.isEmpty && awaitedArchives.isEmpty
+            && membershipChanges.isEmpty && earlyRequests.isEmpty && !stateMarks.isAwaitingArchive
             && raft.appliedIndex == raft.lastIndex && observeInterval ?? .seconds(1) == .seconds(1)
     }
 

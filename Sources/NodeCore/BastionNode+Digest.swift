@@ -5,15 +5,11 @@ import RaftCore
 
 /// CS6: all members compute a digest of the state at the same indexes, and the leader compares them.
 extension BastionNode {
-    /// Limit: every so many entries; more often while the log is young and the state small.
-    private static let interval: UInt64 = 1024
-    private static let youngInterval: UInt64 = 64
+    /// The digest of the state at the last mark this node passed.
+    package var stateMark: StateMark? { stateMarks.latest }
 
     mutating func markState(at index: LogIndex) {
-        let number = index.rawValue
-        let isMark = number % BastionNode.interval == 0 || (number < BastionNode.interval && number % BastionNode.youngInterval == 0)
-        guard isMark else { return }
-        digestState(at: number)
+        if StateMarkTracker.isPeriodicMark(index) { digestState(at: index.rawValue) }
     }
 
     private mutating func digestState(at number: UInt64) {
@@ -32,8 +28,7 @@ extension BastionNode {
 
     mutating func noteDisagreement() {
         let disagrees = digestAgreement == "disagree"
-        guard disagrees != knownDisagreement else { return }
-        knownDisagreement = disagrees
+        guard stateMarks.recordComparison(isMismatch: disagrees) else { return }
         measure(.digestMismatch(disagrees))
         guard disagrees, let own = stateMark else { return }
         let names = reports.values.filter { $0.report.stateMark?.index == own.index && $0.report.stateMark?.sha256 != own.sha256 }
@@ -75,28 +70,12 @@ package struct ArchivedSnapshot: Sendable {
 
 /// Archives: a mark in the log, the digest of every node at its index, and the state of one.
 extension BastionNode {
-    /// Limit: marks that are remembered, and archives that are waited for at the same time.
-    private static let keptMarks = 16
-
-    mutating func digested(_ mark: StateMark) {
-        if stateMark.map({ mark.index >= $0.index }) ?? true { stateMark = mark }
-        stateMarks.append(mark)
-        if stateMarks.count > BastionNode.keptMarks { stateMarks.removeFirst() }
-    }
-
     /// The digest at the mark of this index; nil: not, or not yet, known.
-    package func mark(at index: UInt64) -> StateMark? { stateMarks.last { $0.index == index } }
-
-    mutating func awaitArchive(_ id: String) {
-        awaitedArchives.append(id)
-        if awaitedArchives.count > BastionNode.keptMarks { awaitedArchives.removeFirst() }
-    }
+    package func mark(at index: UInt64) -> StateMark? { stateMarks.mark(at: index) }
 
     mutating func passMark(_ id: String, at index: LogIndex) {
         digestState(at: index.rawValue)
-        guard let position = awaitedArchives.firstIndex(of: id) else { return }
-        awaitedArchives.remove(at: position)
-        handOutState(id, at: index)
+        if stateMarks.removeAwaitedArchive(id: id) { handOutState(id, at: index) }
     }
 
     /// - Parameter index: Of the entry that was applied last.

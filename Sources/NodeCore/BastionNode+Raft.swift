@@ -65,8 +65,7 @@ extension BastionNode {
             addressLeadershipEnded()
             failPending()
             // Only a leader compares.
-            if knownDisagreement { measure(.digestMismatch(false)) }
-            knownDisagreement = false
+            if stateMarks.recordComparison(isMismatch: false) { measure(.digestMismatch(false)) }
             log(.warning, "raft.lost_leader", "lost leader", ["term": "\(raft.term)"])
         }
     }
@@ -77,8 +76,7 @@ extension BastionNode {
             state = try StateCodec.decode(ClusterState.self, snapshot.data)
             appliedTerm = snapshot.term
             appliedMembership.restore(from: snapshot)
-            appliedSinceSnapshot = 0
-            bytesSinceSnapshot = 0
+            snapshots.resetCounters()
             // Among what it says may be whom to let in.
             publishedPeers = nil
             log(.info, "raft.snapshot_installed", "installed a snapshot", ["index": "\(snapshot.index)"])
@@ -90,8 +88,7 @@ extension BastionNode {
     private mutating func apply(_ entry: LogEntry) {
         if entry.kind != .command || entry.term != appliedTerm { hasNews = true }
         appliedTerm = entry.term
-        appliedSinceSnapshot += 1
-        bytesSinceSnapshot += entry.payload.count
+        snapshots.recordEntry(byteCount: entry.payload.count)
         switch entry.kind {
         case .empty: break
         case .membership: membershipCommitted(entry)
@@ -117,7 +114,7 @@ extension BastionNode {
         markState(at: entry.index)
         // The shell reads whom to let in when it is told the members, and the state was an old one until now.
         if entry.index == replayTarget { publishedPeers = nil }
-        if appliedSinceSnapshot >= 4096 || bytesSinceSnapshot >= 8 << 20 { prepareSnapshot(at: entry.index) }
+        prepareSnapshotIfDue(at: entry.index)
     }
 
     /// What notes about an entry compare with. Not the whole state: all of it that the entry changes would be copied.
@@ -131,17 +128,14 @@ extension BastionNode {
     ///
     /// - Parameter index: Of the entry that was applied last. `raft.appliedIndex` is ahead of it until all that was committed together
     ///   is applied.
-    private mutating func prepareSnapshot(at index: LogIndex) {
-        guard !isEncodingState else { return }
-        isEncodingState = true
-        appliedSinceSnapshot = 0
-        bytesSinceSnapshot = 0
+    private mutating func prepareSnapshotIfDue(at index: LogIndex) {
+        guard snapshots.beginEncodingIfDue() else { return }
         effects.append(.encodeState(state, index: index.rawValue))
     }
 
     /// Nothing happens when a newer snapshot was installed meanwhile.
     mutating func stateEncoded(_ data: [UInt8]?, at index: LogIndex) {
-        isEncodingState = false
+        snapshots.finishEncoding()
         guard let data else { return log(.error, "raft.snapshot_failed", "could not encode the state") }
         guard let snapshot = raft.compact(through: index, data: data) else { return }
         effects.append(.saveSnapshot(snapshot, compactBefore: raft.firstIndex))
@@ -149,13 +143,11 @@ extension BastionNode {
 
     /// When asked for: at once.
     mutating func takeSnapshot() {
-        guard snapshotWanted, raft.appliedIndex > .zero else { return }
-        snapshotWanted = false
+        guard raft.appliedIndex > .zero else { return }
         do {
             let data = try StateCodec.encode(state)
             guard let snapshot = raft.compact(through: raft.appliedIndex, data: data) else { return }
-            appliedSinceSnapshot = 0
-            bytesSinceSnapshot = 0
+            snapshots.resetCounters()
             effects.append(.saveSnapshot(snapshot, compactBefore: raft.firstIndex))
         } catch {
             log(.error, "raft.snapshot_failed", "could not encode the state: \(error)")

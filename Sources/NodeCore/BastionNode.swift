@@ -36,6 +36,8 @@ package struct BastionNode: Sendable {
     var reads: ReadTracker = ReadTracker()
     var membershipChanges: MembershipChangeQueue = MembershipChangeQueue()
     var appliedMembership: AppliedMembership
+    var snapshots: SnapshotScheduler = SnapshotScheduler()
+    var stateMarks: StateMarkTracker = StateMarkTracker()
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
@@ -71,13 +73,6 @@ package struct BastionNode: Sendable {
     var earlyRequests: [ArrivedRequest] = []
     var decision = PolicyDecision()
     var refusals = RefusalMemory()
-    /// CS6: the digest of the state at the last mark this node passed.
-    package internal(set) var stateMark: StateMark?
-    /// The digests at the last marks, oldest first.
-    var stateMarks: [StateMark] = []
-    /// Archives that somebody waits for, by the id of their mark.
-    var awaitedArchives: [String] = []
-    var knownDisagreement = false
     /// The last requests of operators, while this node leads: who asked for what, and why.
     var asked: [AskedRequest] = []
     var ordersInForce: [NodeName: NodeOrder] = [:]
@@ -105,11 +100,6 @@ package struct BastionNode: Sendable {
     var leaseRelay: LeaseRelay?
     var stopping: Stopping?
     var orderedHold: OrderedHold?
-    var snapshotWanted = false
-    /// A state is being encoded for the next snapshot.
-    var isEncodingState = false
-    var appliedSinceSnapshot = 0
-    var bytesSinceSnapshot = 0
     var wasSplitBrain = false
     var isRemoved = false
     let checksInvariants: Bool
@@ -246,9 +236,9 @@ package struct BastionNode: Sendable {
         case .restart(let milliseconds): beginStop(holding: milliseconds)
         case .machineStops: beginMachineStop()
         case .settingsChanged(let settings): policy.settings = settings
-        case .stateDigested(let mark): digested(mark)
+        case .stateDigested(let mark): stateMarks.record(mark)
         case .stateEncoded(let index, let data): stateEncoded(data, at: LogIndex(index))
-        case .awaitArchive(let id): awaitArchive(id)
+        case .awaitArchive(let id): stateMarks.awaitArchive(id: id)
         case .archiveNow(let id): handOutState(id, at: raft.appliedIndex)
         }
     }
