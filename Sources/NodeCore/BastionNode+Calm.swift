@@ -43,7 +43,7 @@ extension BastionNode {
             nextThought = now.advanced(by: BastionNode.closely)
             return
         }
-        let reports = raft.role == .leader ? [sentReportAt, broadcastAt] : [sentReportAt]
+        let reports = raft.role == .leader ? [reportSchedule.reportedAt, reportSchedule.broadcastAt] : [reportSchedule.reportedAt]
         nextThought = ([now] + reports.compactMap { $0 }).map { $0.advanced(by: BastionNode.seldom) }.min { $0.raw < $1.raw } ?? now
     }
 
@@ -96,13 +96,13 @@ extension BastionNode {
     }
 
     private var hasFreshLeaderReport: Bool {
-        guard let report = freshLeaderReport, let leaderReportAt else { return false }
+        guard let report = freshLeaderReport, let leaderReportAt = reports.leaderReportAt else { return false }
         return now.since(leaderReportAt) <= BastionNode.freshness && report.orders.isEmpty && !report.splitBrain
     }
 
     private var isLeadingCalmly: Bool {
         guard isReadyLeader, decision.command == nil, decision.orders.isEmpty, decision.refusal.isEmpty, !decision.splitBrain,
-            !broadcastDue, !policy.countsTime(state), policyNotBefore.map({ now.raw >= $0.raw }) ?? true,
+            !reportSchedule.isBroadcastRequested, !policy.countsTime(state), policyNotBefore.map({ now.raw >= $0.raw }) ?? true,
             leaseRelay.map({ now.since($0.at) > LeaseRelay.lasts }) ?? true
         else { return false }
         guard let primary = state.primary, let expiry = ledger?.expiry(of: primary.token, state: state) else { return true }

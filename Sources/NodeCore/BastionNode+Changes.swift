@@ -24,7 +24,7 @@ extension BastionNode {
             id: "op-\(raft.lastIndex.next)", kind: .failover, phase: .pledge, from: primary.node, to: to,
             fromToken: primary.token, ballot: state.lastToken.next, isAutomatic: false, allowDataLossBytes: loss)
         record.detail = "asked for by \(m.actor)" + (m.reason.map { ": \($0)" } ?? "")
-        record.lsn = state.lastKnownEnd(of: record, reports, lostAt: now)
+        record.lsn = state.lastKnownEnd(of: record, reports.byNode, lostAt: now)
         start(record, "failover initiated", id, m)
         // Nothing is decided between the two entries.
         if raft.lastIndex > raft.appliedIndex { proposals.blockPolicy(until: raft.lastIndex) }

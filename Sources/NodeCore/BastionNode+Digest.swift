@@ -19,7 +19,7 @@ extension BastionNode {
 
     /// `agree disagree unknown`: digests of one index, of members of one release.
     var digestAgreement: String {
-        let others = reports.values.filter { $0.report.node != identity.name && $0.report.version == identity.version }
+        let others = reports.byNode.values.filter { $0.report.node != identity.name && $0.report.version == identity.version }
         guard let own = stateMark else { return "unknown" }
         let marks = others.compactMap(\.report.stateMark).filter { $0.index == own.index }
         if marks.contains(where: { $0.sha256 != own.sha256 }) { return "disagree" }
@@ -31,7 +31,7 @@ extension BastionNode {
         guard stateMarks.recordComparison(isMismatch: disagrees) else { return }
         measure(.digestMismatch(disagrees))
         guard disagrees, let own = stateMark else { return }
-        let names = reports.values.filter { $0.report.stateMark?.index == own.index && $0.report.stateMark?.sha256 != own.sha256 }
+        let names = reports.byNode.values.filter { $0.report.stateMark?.index == own.index && $0.report.stateMark?.sha256 != own.sha256 }
             .map(\.report.node.rawValue).sorted().joined(separator: ", ")
         log(
             .error, "state_digest_mismatch", "the replicated state of \(names) differs from the leader's at index \(own.index)",

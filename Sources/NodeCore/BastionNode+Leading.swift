@@ -15,7 +15,7 @@ extension BastionNode {
         noteSplitBrain()
         if decision.orders != ordersInForce {
             ordersInForce = decision.orders
-            broadcastDue = true
+            reportSchedule.requestBroadcast()
         }
         if let ballot = decision.pledgeBallot { askForPledges(ballot) }
         if let command = decision.command {
@@ -29,7 +29,7 @@ extension BastionNode {
 
     private func policyContext(_ state: ClusterState, _ ledger: LeaseLedger) -> PolicyContext {
         var context = PolicyContext(
-            state: state, reports: reports, ledger: ledger, now: now, leader: identity.name,
+            state: state, reports: reports.byNode, ledger: ledger, now: now, leader: identity.name,
             nextIndex: raft.lastIndex.next.rawValue, reportMaxAge: policy.settings.reportMaxAge)
         context.startedAt = startedAt
         return context
@@ -107,7 +107,7 @@ extension BastionNode {
     private mutating func noteSplitBrain() {
         if decision.splitBrain != wasSplitBrain {
             wasSplitBrain = decision.splitBrain
-            broadcastDue = true
+            reportSchedule.requestBroadcast()
             if decision.splitBrain {
                 log(
                     .error, "cluster.split_brain", "a writable server without the current token was seen; it is being fenced",

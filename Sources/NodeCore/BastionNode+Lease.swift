@@ -128,7 +128,7 @@ extension BastionNode {
         guard stopping == nil else { return }
         let asked = holding ?? policy.settings.restartHoldMilliseconds
         stopping = Stopping(since: now, holdID: newHoldID, milliseconds: max(asked, state.hold?.durationMilliseconds ?? 0))
-        sentReportAt = nil
+        reportSchedule.requestReport()
         if raft.role == .leader { handOver(to: nil) }
     }
 
@@ -172,7 +172,7 @@ extension BastionNode {
             reason: isOrdered ? "an operator's hold on \(primary.node)" : "restart of the daemon on \(primary.node)",
             isOrdered: isOrdered ? true : nil, since: wallTime)
         ledger?.noteHold(token, now: now)
-        if !isOrdered { reports[primary.node]?.report.isStopping = true }  // it is; its next report says so as well
+        if !isOrdered { reports.markStopping(primary.node) }  // it is; its next report says so as well
         propose(.setHold(record), rules: ["LE12"])
     }
 

@@ -14,7 +14,7 @@ extension BastionNode {
     mutating func beginMachineStop() {
         guard stopping?.endsServer != true else { return }
         stopping = Stopping(since: now, holdID: newHoldID, milliseconds: 0, endsServer: true)
-        sentReportAt = nil
+        reportSchedule.requestReport()
         if raft.role == .leader { handOver(to: nil) }
     }
 

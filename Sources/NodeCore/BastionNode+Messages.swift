@@ -76,26 +76,16 @@ extension BastionNode {
 
     private mutating func received(_ report: NodeReport, from: MemberID) {
         guard report.memberID == from, state.nodes[report.node]?.memberID == from else { return }
-        let before = reports[report.node]?.report
-        reports[report.node] = TimedReport(report: report, at: now)
-        guard before.map({ !report.saysTheSame(as: $0) }) ?? true else { return }
-        hasNews = true
-        if before.map(ReportKey.init) != ReportKey(report) { broadcastDue = true }
+        let change: ReportStore.Change = reports.record(report, now: now)
+        if change != .unchanged { hasNews = true }
+        if change == .urgent { reportSchedule.requestBroadcast() }
     }
 
     private mutating func received(_ report: ClusterReport, from: MemberID) {
         guard report.term == raft.term.rawValue, raft.role != .leader,
             from.rawValue == raft.leader?.rawValue || raft.leader == nil
         else { return }
-        if let last = leaderReport, last.term == report.term, last.sequence >= report.sequence { return }
-        if leaderReport?.orders != report.orders || leaderReport?.splitBrain != report.splitBrain { hasNews = true }
-        leaderReport = report
-        leaderReportAt = now
-        for item in report.items where item.report.node != identity.name {
-            let at = now.advanced(by: .milliseconds(-item.ageMilliseconds))
-            if reports[item.report.node].map({ !item.report.saysTheSame(as: $0.report) }) ?? true { hasNews = true }
-            reports[item.report.node] = TimedReport(report: item.report, at: at)
-        }
+        if reports.recordFromLeader(report, now: now) { hasNews = true }
     }
 
     mutating func send(_ message: NodeMessage, to member: MemberID, lane: NodeEffect.Lane = .urgent) {
@@ -111,12 +101,7 @@ extension BastionNode {
     // MARK: Reports
 
     /// The leader's report of the present term, if it is recent enough to act on (CS8).
-    var freshLeaderReport: ClusterReport? {
-        guard let leaderReport, let at = leaderReportAt, leaderReport.term == raft.term.rawValue,
-            now.since(at) <= .milliseconds(1500)
-        else { return nil }
-        return leaderReport
-    }
+    var freshLeaderReport: ClusterReport? { reports.freshLeaderReport(term: raft.term, now: now) }
 
     /// This node's report: to the leader every 500 ms and when something important changed.
     mutating func report() {
@@ -127,16 +112,10 @@ extension BastionNode {
         own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
-        let key = ReportKey(own)
-        let isDue = sentReportAt.map { now.since($0) >= .milliseconds(500) } ?? true
-        let changed = key != sentReportKey
-        guard isDue || changed else { return broadcast() }
-        sentReportAt = now
-        sentReportKey = key
-        own = numbered(own)
-        reports[identity.name] = TimedReport(report: own, at: now)
-        if changed { broadcastDue = true }
-        tellLeader(own, lane: changed ? .urgent : .report)
+        guard let trigger = reportSchedule.beginReportIfDue(own, now: now) else { return broadcast() }
+        own = reports.recordLocal(own, term: raft.term, startedAt: startedAt, now: now)
+        if trigger == .change { reportSchedule.requestBroadcast() }
+        tellLeader(own, lane: trigger == .change ? .urgent : .report)
         broadcast()
     }
 
@@ -156,88 +135,20 @@ extension BastionNode {
         own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
-        let key = ReportKey(own)
-        let isDue = sentReportAt.map { now.since($0) >= .milliseconds(500) } ?? true
-        guard isDue || key != sentReportKey else { return }
-        sentReportAt = now
-        sentReportKey = key
-        own = numbered(own)
-        reports[identity.name] = TimedReport(report: own, at: now)
+        guard reportSchedule.beginReportIfDue(own, now: now) != nil else { return }
+        own = reports.recordLocal(own, term: raft.term, startedAt: startedAt, now: now)
         tellLeader(own, lane: .report)
     }
 
     /// The leader's report to everybody.
     private mutating func broadcast() {
-        guard isReadyLeader else { return }
-        let isDue = broadcastAt.map { now.since($0) >= .milliseconds(500) } ?? true
-        let mayHurry = broadcastAt.map { now.since($0) >= .milliseconds(10) } ?? true
-        guard isDue || (broadcastDue && mayHurry) else { return }
-        broadcastAt = now
-        broadcastDue = false
-        reportSequence += 1
+        guard isReadyLeader, reportSchedule.beginBroadcastIfDue(now: now) else { return }
         tellEverybody(ownReport)
     }
 
     private var ownReport: ClusterReport {
-        let items = reports.values.sorted { $0.report.node < $1.report.node }
-            .filter { state.nodes[$0.report.node] != nil && now.since($0.at) < .seconds(600) }
-            .map { timed in
-                var report = timed.report
-                report.heard = nil
-                return ClusterReport.Item(report: report, ageMilliseconds: now.since(timed.at).inMilliseconds)
-            }
-        return ClusterReport(
-            term: raft.term.rawValue, sequence: reportSequence, items: items, orders: ordersInForce, peers: peerViews,
-            votersReachable: raft.votersInContact, splitBrain: decision.splitBrain)
-    }
-}
-
-/// The part of a report whose change is told at once.
-struct ReportKey: Hashable, Sendable {
-    private var guardState: GuardState?
-    private var guardIncarnation: GuardIncarnation?
-    private var token: FencingToken?
-    private var pid: Int32?
-    private var gone: Bool?
-    private var lowered: [GuardLowering]?
-    private var isUp: Bool
-    private var inRecovery: Bool?
-    private var timeline: TimelineID?
-    private var receiver: String?
-    private var received: LSN?
-    private var stopped: StoppedServer?
-    private var agentState: String
-    private var promoted: PromotionReport?
-    private var failed: FencingToken?
-    private var settled: UInt64?
-    private var results: [String: String?]
-    private var replicas: Int
-    private var dataID: DataID?
-    private var isStopping: Bool
-    private var address: VirtualAddressView?
-
-    init(_ r: NodeReport) {
-        guardState = r.guardStatus?.state
-        guardIncarnation = r.guardStatus?.incarnation
-        token = r.guardStatus?.token
-        pid = r.guardStatus?.postmasterPID
-        gone = r.guardStatus?.allProcessesGone
-        lowered = r.guardStatus?.lowered
-        isUp = r.facts?.server != nil
-        inRecovery = r.facts?.server?.isInRecovery
-        timeline = r.facts?.server?.timeline
-        receiver = r.facts?.server?.receiver?.status
-        // While nothing is received, where reception ended is what a switchover waits for.
-        received = r.facts?.server?.receiver == nil ? r.facts?.server?.receivedLSN : nil
-        stopped = r.stopped
-        agentState = r.agentState
-        promoted = r.promoted
-        failed = r.failedToken
-        settled = r.settledGeneration
-        results = r.directiveResults
-        replicas = r.facts?.server?.replicas.filter { $0.state == "streaming" }.count ?? 0
-        dataID = r.facts?.dataID
-        isStopping = r.isStopping
-        address = r.address
+        ClusterReport(
+            term: raft.term.rawValue, sequence: reportSchedule.broadcastSequence, items: reports.broadcastItems(state: state, now: now),
+            orders: ordersInForce, peers: peerViews, votersReachable: raft.votersInContact, splitBrain: decision.splitBrain)
     }
 }

@@ -25,7 +25,7 @@ extension BastionNode {
 
     var routingView: RoutingView {
         RoutingView(
-            state: state, reports: reports, me: identity.name, holdsLease: agentContext.holdsLease, isCutOff: isCutOff,
+            state: state, reports: reports.byNode, me: identity.name, holdsLease: agentContext.holdsLease, isCutOff: isCutOff,
             splitBrain: isSplitBrain, settings: policy.settings, now: now)
     }
 

@@ -43,7 +43,7 @@ extension BastionNode {
             hasNews = true
             // A new leader is asked at once and told everything at once.
             holder.retrySoon(now: now)
-            sentReportAt = nil
+            reportSchedule.requestReport()
             measureLeader()
         }
         let leads = raft.role == .leader

@@ -25,7 +25,7 @@ extension BastionNode {
         var view = StandbyView(upstream: standby.upstream, source: standby.source)
         view.isStreaming = standby.source.flatMap { fresh($0) }?.isStreaming ?? false
         view.systemIdentifier = state.systemIdentifier
-        view.upstreamLSN = reports.values.compactMap(\.report.upstreamEnd).max()
+        view.upstreamLSN = reports.byNode.values.compactMap(\.report.upstreamEnd).max()
         let best = mostAdvanced
         view.best = best?.node
         if let end = view.upstreamLSN, let best { view.lagBytes = end - best.lsn }

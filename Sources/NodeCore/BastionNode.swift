@@ -23,10 +23,6 @@ package struct BastionNode: Sendable {
     package internal(set) var facts: PostgresFacts?
     package internal(set) var pledgedBallot: FencingToken
     var provenPeers: [MemberID] = []
-    // What it knows of the others; never in the log.
-    var reports: [NodeName: TimedReport] = [:]
-    var leaderReport: ClusterReport?
-    var leaderReportAt: ClockStamp?
     var lastLeaderContact: ClockStamp?
     var progressRecorder: ProgressRecorder
     let loggedMembers: LoggedMembers
@@ -38,6 +34,8 @@ package struct BastionNode: Sendable {
     var appliedMembership: AppliedMembership
     var snapshots: SnapshotScheduler = SnapshotScheduler()
     var stateMarks: StateMarkTracker = StateMarkTracker()
+    var reports: ReportStore
+    var reportSchedule: ReportScheduler = ReportScheduler()
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
@@ -76,13 +74,6 @@ package struct BastionNode: Sendable {
     /// The last requests of operators, while this node leads: who asked for what, and why.
     var asked: [AskedRequest] = []
     var ordersInForce: [NodeName: NodeOrder] = [:]
-    var sentReportAt: ClockStamp?
-    var sentReportKey: ReportKey?
-    var broadcastAt: ClockStamp?
-    var broadcastDue = false
-    var reportSequence: UInt64 = 0
-    /// The first report of this leader that says what the last one does.
-    var newsSince: UInt64 = 0
     var publishedRoute: RoutingTable?
     var publishedPeers: [PeerEndpoint]?
     var offeredAuthority: AuthorityOffer?
@@ -122,6 +113,7 @@ package struct BastionNode: Sendable {
     ) throws {
         progressRecorder = ProgressRecorder(stored: progress)
         loggedMembers = LoggedMembers(entries: durable.entries)
+        reports = ReportStore(localNode: identity.name)
         self.identity = identity
         self.pledgedBallot = pledgedBallot
         self.now = now

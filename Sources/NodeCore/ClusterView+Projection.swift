@@ -12,7 +12,7 @@ extension BastionNode {
         v.systemIdentifier = state.systemIdentifier
         v.raft = raftView(now)
         v.staleSeconds = raft.leader == nil ? lastLeaderContact.map { now.since($0).inSeconds } ?? 0 : 0
-        v.peers = raft.role == .leader ? peerViews : leaderReport?.peers ?? peersWithoutLeader
+        v.peers = raft.role == .leader ? peerViews : reports.leaderReport?.peers ?? peersWithoutLeader
         v.splitBrain = isSplitBrain
         v.virtualAddress = address?.view
         v.vipOwner = addressOwner
@@ -63,7 +63,7 @@ extension BastionNode {
         v.postgresParameters = state.postgresParameters.map(PostgresParametersView.init)
         v.health = health(v)
         if raft.leader != nil {
-            let current = reports.filter { now.since($1.at) <= .seconds(3) && state.nodes[$0]?.memberID == $1.report.memberID }
+            let current = reports.byNode.filter { now.since($1.at) <= .seconds(3) && state.nodes[$0]?.memberID == $1.report.memberID }
             let hints = PrimaryAdvisor(state: state, reports: current.mapValues(\.report), node: identity.name, wallTime: wallTime).hints
             v.hints = hints.isEmpty ? nil : hints
         }

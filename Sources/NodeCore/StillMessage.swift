@@ -38,16 +38,6 @@ extension StillMessage {
 
 /// Reports that hold on.
 extension BastionNode {
-    /// A report that says nothing new keeps its number.
-    func numbered(_ own: NodeReport) -> NodeReport {
-        var own = own
-        let before = reports[identity.name]?.report
-        let last = before?.number ?? UInt64(max(0, startedAt.raw))
-        own.number = before.map { own.saysTheSame(as: $0) } ?? false ? last : last + 1
-        own.heard = leaderReport.flatMap { $0.term == raft.term.rawValue ? $0.sequence : nil }
-        return own
-    }
-
     mutating func tellLeader(_ own: NodeReport, lane: NodeEffect.Lane) {
         guard raft.role != .leader, let leader = raft.leader else { return }
         let member = MemberID(rawValue: leader.rawValue)
@@ -61,13 +51,12 @@ extension BastionNode {
 
     /// The leader's report to everybody, in full to whoever does not have what it says.
     mutating func tellEverybody(_ report: ClusterReport) {
-        if leaderReport.map({ !report.saysTheSame(as: $0) }) ?? true { newsSince = report.sequence }
-        leaderReport = report
-        leaderReportAt = now
+        reports.recordBroadcast(report, now: now)
         let still = StillMessage.clusterReport(
-            term: report.term, since: newsSince, ageMilliseconds: UInt64(max(0, report.items.map(\.ageMilliseconds).max() ?? 0)))
+            term: report.term, since: reports.unchangedSince,
+            ageMilliseconds: UInt64(max(0, report.items.map(\.ageMilliseconds).max() ?? 0)))
         for member in otherMembers {
-            if hasPresentReport(member) {
+            if let node = state.node(member), reports.isBroadcastAcknowledged(by: node.name, now: now) {
                 effects.append(.send(to: member, .still(still), lane: .report))
             } else {
                 send(.clusterReport(report), to: member, lane: .report)
@@ -75,26 +64,14 @@ extension BastionNode {
         }
     }
 
-    /// It said lately that it has the leader's present report.
-    private func hasPresentReport(_ member: MemberID) -> Bool {
-        guard let node = state.node(member), let timed = reports[node.name], let heard = timed.report.heard else { return false }
-        return heard >= newsSince && now.since(timed.at) <= .seconds(1)
-    }
-
     mutating func receive(_ still: StillMessage, from: MemberID) {
         switch still {
         case .report(let number, let heard):
-            // Another number: the node will see in the leader's report that this one is missing.
-            guard let node = state.node(from)?.name, reports[node]?.report.number == number else { return }
-            reports[node]?.at = now
-            reports[node]?.report.heard = heard
+            guard let node = state.node(from)?.name else { return }
+            reports.recordKeepalive(from: node, number: number, heard: heard, now: now)
         case .clusterReport(let term, let since, let age):
-            guard term == raft.term.rawValue, raft.role != .leader, from.rawValue == raft.leader?.rawValue, let last = leaderReport,
-                last.term == term, last.sequence >= since
-            else { return }
-            leaderReportAt = now
-            let at = now.advanced(by: .milliseconds(-Int64(min(age, 60_000))))
-            for item in last.items where item.report.node != identity.name { reports[item.report.node]?.at = at }
+            guard term == raft.term.rawValue, raft.role != .leader, from.rawValue == raft.leader?.rawValue else { return }
+            reports.recordLeaderKeepalive(term: term, since: since, ageMilliseconds: age, now: now)
         }
     }
 }
