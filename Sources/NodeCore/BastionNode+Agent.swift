@@ -21,8 +21,7 @@ extension BastionNode {
         guard identity.kind == .data, stopping?.isDone != true else { return goOnStopping() }
         // RA14, CS8: nothing is done on the word of an old snapshot.
         guard raft.appliedIndex >= min(replayTarget, raft.lastIndex) else { return goOnStopping() }
-        if isTick, let agentAt, now.since(agentAt) < .milliseconds(50) { return }
-        agentAt = now
+        guard actions.admitEvaluation(isTick: isTick, now: now) else { return }
         askBeforePromotion()
         var isWatching = false
         let isLeaving = stopping?.endsServer == true
@@ -43,27 +42,22 @@ extension BastionNode {
 
     private var holdsPrimary: Bool { state.primary?.memberID == identity.memberID }
 
-    private mutating func observe(every interval: Duration) {
-        guard interval != observeInterval else { return }
-        observeInterval = interval
-        effects.append(.observeEvery(interval))
-    }
+    private mutating func observe(every interval: Duration) { emit(publisher.publish(observeInterval: interval)) }
 
     private mutating func carryOut(_ step: AgentStep) {
         switch step {
         case .act(let action):
-            nextActionID += 1
-            actions[nextActionID] = action
+            let id: UInt64 = actions.start(action)
             agent.started(action, now: now)
-            effects.append(.act(id: nextActionID, action))
+            effects.append(.act(id: id, action))
             logAction(action)
-        case .startStandby: if mayRepeat(step) { effects.append(.startStandby) }
-        case .startInPlace(let token): if mayRepeat(step) { effects.append(.startInPlace(token)) }
-        case .adopt(let role): if mayRepeat(step) { effects.append(.adopt(role)) }
-        case .order(let order): if mayRepeat(step) { effects.append(.orderGuard(order)) }
+        case .startStandby: if actions.admit(step, now: now) { effects.append(.startStandby) }
+        case .startInPlace(let token): if actions.admit(step, now: now) { effects.append(.startInPlace(token)) }
+        case .adopt(let role): if actions.admit(step, now: now) { effects.append(.adopt(role)) }
+        case .order(let order): if actions.admit(step, now: now) { effects.append(.orderGuard(order)) }
         case .persistPledge(let ballot): effects.append(.persistPledge(ballot))
         case .answerPledge(var pledge):
-            guard mayRepeat(step) else { return }
+            guard actions.admit(step, now: now) else { return }
             pledge.knownPositions = progressRecorder.progress.sortedPositions
             if raft.role == .leader {
                 receive(.node(.pledge(pledge)), from: identity.memberID)
@@ -71,7 +65,7 @@ extension BastionNode {
                 send(.pledge(pledge), to: MemberID(rawValue: leader.rawValue))
             }
         case .release(let token, let incarnation, let evidence):
-            guard mayRepeat(step), mayRelease() else { return }
+            guard actions.admit(step, now: now), mayRelease() else { return }
             let message = NodeMessage.release(term: raft.term.rawValue, token, incarnation, evidence)
             if raft.role == .leader {
                 receive(.node(message), from: identity.memberID)
@@ -80,15 +74,6 @@ extension BastionNode {
             }
         case .watchClosely: break
         }
-    }
-
-    /// A guard answers every order with a report, and a report makes the agent decide again: without a pause between two
-    /// equal steps they would call each other without end.
-    private mutating func mayRepeat(_ step: AgentStep) -> Bool {
-        repeatedSteps.removeAll { now.since($0.at) >= .milliseconds(50) }
-        guard !repeatedSteps.contains(where: { $0.step == step }) else { return false }
-        repeatedSteps.append((step, now))
-        return true
     }
 
     private mutating func logAction(_ action: PostgresAction) {

@@ -11,11 +11,4 @@ extension BastionNode {
         proposeBlockingPolicy(.setAuthority(offer), rules: ["RA23"])
         return proposals.hasPendingPolicyCommand
     }
-
-    /// The shell makes this node's certificate with it.
-    mutating func publishAuthority() {
-        guard let authority = state.authority, authority != publishedAuthority else { return }
-        publishedAuthority = authority
-        effects.append(.authority(authority))
-    }
 }

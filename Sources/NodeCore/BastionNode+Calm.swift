@@ -72,9 +72,9 @@ extension BastionNode {
     }
 
     private var isIdle: Bool {
-        stopping == nil && orderedHold == nil && actions.isEmpty && waitingWrite == nil && proposals.isIdle
+        stopping == nil && orderedHold == nil && actions.isIdle && waitingWrite == nil && proposals.isIdle
             && membershipChanges.isEmpty && earlyRequests.isEmpty && !stateMarks.isAwaitingArchive
-            && raft.appliedIndex == raft.lastIndex && observeInterval ?? .seconds(1) == .seconds(1)
+            && raft.appliedIndex == raft.lastIndex && publisher.observeInterval ?? .seconds(1) == .seconds(1)
     }
 
     private var isStateSettled: Bool {

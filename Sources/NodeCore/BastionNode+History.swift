@@ -20,7 +20,7 @@ extension BastionNode {
     /// What this node's proxy offers to those who want to write, and whether the server behind it runs.
     private var writes: ClusterHistory.Writes {
         // A standby cluster takes no writes, and a new one has had none yet.
-        guard let table = publishedRoute, let primary = state.primary, !state.isStandby, state.operation?.kind != .bootstrap else {
+        guard let table = publisher.route, let primary = state.primary, !state.isStandby, state.operation?.kind != .bootstrap else {
             return .unknown
         }
         let timed = reports[primary.node]

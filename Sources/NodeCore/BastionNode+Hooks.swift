@@ -38,24 +38,17 @@ extension BastionNode {
     /// Asked once for each appointment, while the node prepares itself.
     mutating func askBeforePromotion() {
         guard policy.settings.asksBeforePromotion, let primary = state.primary, primary.phase == .assigned, agentContext.isAppointed,
-            promotionAnswer?.token != primary.token
+            promotionGate.begin(token: primary.token)
         else { return }
-        promotionAnswer = (primary.token, .awaited)
         // The first primary of a cluster has nobody to take its place.
-        guard state.operation?.kind != .bootstrap else { return promotionAnswer = (primary.token, .granted) }
+        guard state.operation?.kind != .bootstrap else { return promotionGate.resolve(token: primary.token, refusal: nil) }
         var call = told(HookCall(.beforePromotion, .replica))
         call.token = primary.token
         effects.append(.hook(call))
     }
 
-    /// - Parameter refusal: nil: the promotion goes on.
-    mutating func hookAnswered(_ token: FencingToken, refusal: String?) {
-        guard promotionAnswer?.token == token, promotionAnswer?.permission == .awaited else { return }
-        promotionAnswer = (token, refusal.map(PromotionPermission.refused) ?? .granted)
-    }
-
     var promotionPermission: PromotionPermission {
         guard policy.settings.asksBeforePromotion, let token = state.primary?.token else { return .granted }
-        return promotionAnswer?.token == token ? promotionAnswer?.permission ?? .awaited : .awaited
+        return promotionGate.permission(for: token)
     }
 }

@@ -200,9 +200,9 @@ extension BastionNode {
             if raft.role == .leader { ledger?.settled(milliseconds: milliseconds) }
         case .raiseFeatures:
             // The shell asks again whom to let in when it is told the members.
-            publishedPeers = nil
+            publisher.invalidatePeers()
             log(.info, "membership.proven", "every member has proven the cluster's secret: nobody is let in without it", fields)
-        case .requirePrograms, .finalizeUpgrade: publishedPeers = nil
+        case .requirePrograms, .finalizeUpgrade: publisher.invalidatePeers()
         case .setDrained(let node, let drained, _):
             log(.info, "node.drained", drained ? "\(node) is drained" : "\(node) is back in routing", fields)
         case .fenceNode(let node, _, let reason):

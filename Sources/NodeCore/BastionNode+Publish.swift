@@ -5,13 +5,11 @@ import RaftCore
 /// What a node shows to its proxy and its transport.
 extension BastionNode {
     mutating func route() {
-        let table = routingView.table
-        if table != publishedRoute {
-            publishedRoute = table
-            effects.append(.route(table))
-        }
-        publishPeers()
-        publishAuthority()
+        let table: RoutingTable = routingView.table
+        emit(publisher.publish(route: table))
+        let members: [NodeRecord] = knownMembers
+        emit(publisher.publish(members: members, localMember: identity.memberID, isRestoring: state.barrier != nil))
+        emit(publisher.publish(authority: state.authority))
     }
 
     /// No leader was heard for `leases.wait` (PX2).
@@ -34,15 +32,8 @@ extension BastionNode {
         raft.appliedIndex < min(replayTarget, raft.lastIndex) ? loggedMembers.nodes(of: raft.membership, state: state) : state.memberNodes
     }
 
-    private mutating func publishPeers() {
-        let members = knownMembers
-        let peers = members.filter { $0.memberID != identity.memberID }.map(PeerEndpoint.init)
-        // A node without a cluster knows nothing, which must not replace what its machine remembers.
-        guard peers != publishedPeers, !members.isEmpty else { return }
-        // D68: access rules of a server that was only just restored follow the membership when there is somebody to let in.
-        if peers.isEmpty, state.barrier != nil, publishedPeers == nil { return }
-        publishedPeers = peers
-        effects.append(.peers(peers))
+    mutating func emit(_ effect: NodeEffect?) {
+        if let effect { effects.append(effect) }
     }
 
     mutating func membershipCommitted(_ entry: LogEntry) {

@@ -78,7 +78,7 @@ extension BastionNode {
             appliedMembership.restore(from: snapshot)
             snapshots.resetCounters()
             // Among what it says may be whom to let in.
-            publishedPeers = nil
+            publisher.invalidatePeers()
             log(.info, "raft.snapshot_installed", "installed a snapshot", ["index": "\(snapshot.index)"])
         } catch {
             effects.append(.halt(.internal, "snapshot \(snapshot.index) cannot be read: \(error)"))
@@ -113,7 +113,7 @@ extension BastionNode {
         proposals.unblockPolicy(appliedThrough: entry.index)
         markState(at: entry.index)
         // The shell reads whom to let in when it is told the members, and the state was an old one until now.
-        if entry.index == replayTarget { publishedPeers = nil }
+        if entry.index == replayTarget { publisher.invalidatePeers() }
         prepareSnapshotIfDue(at: entry.index)
     }
 

@@ -36,6 +36,9 @@ package struct BastionNode: Sendable {
     var stateMarks: StateMarkTracker = StateMarkTracker()
     var reports: ReportStore
     var reportSchedule: ReportScheduler = ReportScheduler()
+    var publisher: Publisher = Publisher()
+    var actions: ActionTracker = ActionTracker()
+    var promotionGate: PromotionGate = PromotionGate()
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
@@ -59,11 +62,7 @@ package struct BastionNode: Sendable {
     /// When the next `tick` is needed if nothing else comes until then.
     package internal(set) var wakeAt: ClockStamp
     var appliedTerm = Term.zero
-    var nextActionID: UInt64 = 0
-    var actions: [UInt64: PostgresAction] = [:]
     var hookWatch = HookWatch()
-    /// What `hooks.before_promotion` said of the last appointment of this node.
-    var promotionAnswer: (token: FencingToken, permission: PromotionPermission)?
     /// The last proposal about a planned change.
     var planIndex: LogIndex?
     /// When a planned change was refused last.
@@ -74,14 +73,7 @@ package struct BastionNode: Sendable {
     /// The last requests of operators, while this node leads: who asked for what, and why.
     var asked: [AskedRequest] = []
     var ordersInForce: [NodeName: NodeOrder] = [:]
-    var publishedRoute: RoutingTable?
-    var publishedPeers: [PeerEndpoint]?
     var offeredAuthority: AuthorityOffer?
-    var publishedAuthority: ClusterAuthority?
-    var observeInterval: Duration?
-    var agentAt: ClockStamp?
-    /// Steps that may be repeated, but not at once.
-    var repeatedSteps: [(step: AgentStep, at: ClockStamp)] = []
     var wasLeader = false
     var knownLeader: ServerID?
     /// The last leader there was, for the count of changes.
@@ -213,9 +205,9 @@ package struct BastionNode: Sendable {
         case .addressReported(let status): addressReported(status)
         case .peersProven(let members): provenPeers = members.sorted()
         case .authorityOffered(let offer): offeredAuthority = offer
-        case .hookAnswered(let token, let refusal): hookAnswered(token, refusal: refusal)
+        case .hookAnswered(let token, let refusal): promotionGate.resolve(token: token, refusal: refusal)
         case .effectFinished(let id, let outcome):
-            guard let action = actions.removeValue(forKey: id) else { return }
+            guard let action = actions.finish(id: id) else { return }
             agent.finished(action, outcome, now: now)
             logOutcome(action, outcome)
         case .jobProgressed(let progress):

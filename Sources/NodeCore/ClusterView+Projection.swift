@@ -297,7 +297,7 @@ extension BastionNode {
     /// E07: the first status that applies.
     private func health(_ v: ClusterView) -> HealthView {
         var h = HealthView()
-        h.proxyHealthy = publishedRoute?.primary != nil || (v.standby != nil && publishedRoute?.replicas.isEmpty == false)
+        h.proxyHealthy = publisher.route?.primary != nil || (v.standby != nil && publisher.route?.replicas.isEmpty == false)
         let mine = v.nodes.first { $0.name == identity.name }
         h.role = identity.kind == .witness ? .witness : mine?.role ?? .unknown
         let server = agentContext.server
