@@ -73,7 +73,7 @@ extension BastionNode {
 
     private var isIdle: Bool {
         stopping == nil && orderedHold == nil && actions.isIdle && waitingWrite == nil && proposals.isIdle
-            && membershipChanges.isEmpty && earlyRequests.isEmpty && !stateMarks.isAwaitingArchive
+            && membershipChanges.isEmpty && !requests.hasDeferred && !stateMarks.isAwaitingArchive
             && raft.appliedIndex == raft.lastIndex && publisher.observeInterval ?? .seconds(1) == .seconds(1)
     }
 

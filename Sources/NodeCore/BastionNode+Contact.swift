@@ -2,21 +2,10 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-/// What an operator asked for, as it arrived.
-struct ArrivedRequest: Sendable {
-    var id: UInt64
-    var request: ClusterRequest
-    var metadata: RequestMetadata
-    var peer: PeerIdentity?
-}
-
 /// Who answers, as far as this node can know. A leader knows what it has heard in its own term: of the others it cannot say at first
 /// whether they are gone or had no time to answer. A change that depends on them waits for that, at most a second.
 extension BastionNode {
     enum Contact { case answers, unknown, silent }
-
-    /// Limit: more are judged at once, as if everybody who was not heard yet were silent.
-    private static let maximumEarly = 16
 
     func contact(with server: ServerID) -> Contact {
         guard server != raft.id else { return .answers }
@@ -39,9 +28,8 @@ extension BastionNode {
     }
 
     mutating func arrived(_ arrived: ArrivedRequest) {
-        if isTooEarly(for: arrived), earlyRequests.count < BastionNode.maximumEarly {
-            earlyRequests.append(arrived)
-        } else if arrived.metadata.rehearses {
+        if isTooEarly(for: arrived), requests.deferIfPossible(arrived) { return }
+        if arrived.metadata.rehearses {
             rehearse(arrived.request, id: arrived.id, arrived.metadata, arrived.peer)
         } else {
             handle(arrived.request, id: arrived.id, arrived.metadata, arrived.peer)
@@ -50,11 +38,9 @@ extension BastionNode {
 
     /// Those whose time has come, and all when this node does not lead any more.
     mutating func takeUpEarlyRequests() {
-        guard !earlyRequests.isEmpty else { return }
+        guard requests.hasDeferred else { return }
         hasNews = true
-        let waiting = earlyRequests
-        earlyRequests = []
-        for request in waiting { arrived(request) }
+        for request in requests.removeDeferred() { arrived(request) }
     }
 
     private func isTooEarly(for arrived: ArrivedRequest) -> Bool {

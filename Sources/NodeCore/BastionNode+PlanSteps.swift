@@ -28,24 +28,21 @@ enum PlannedStep: Sendable {
 /// The leader carries out what was planned: each change is judged by its own checks when its time has come. What a plan began is known by its
 /// request id, so a later leader goes on and begins nothing twice.
 extension BastionNode {
-    /// Limit: how often a refused change is judged again.
-    private static let retryInterval = Duration.seconds(5)
     private static let settingsSettle: Int64 = 5000
 
     /// - Returns: Whether something was proposed.
     mutating func carryOutPlans() -> Bool {
-        guard state.knowsPlans, planIndex.map({ $0 <= raft.appliedIndex }) ?? true else { return false }
-        planIndex = nil
+        guard state.knowsPlans, planSchedule.beginRound(appliedIndex: raft.appliedIndex) else { return false }
         let due = state.openPlans.filter { $0.at <= wallTime }
         guard !due.isEmpty else { return false }
         let begun = due.map { (plan: $0, steps: steps(of: $0)) }
         // Asked once for all of them: one that is refused again and again must not keep the others from being judged.
-        let mayJudge = planTriedAt.map { now.since($0) >= BastionNode.retryInterval } ?? true
+        let mayJudge = planSchedule.mayAttempt(at: now)
         // One after the other.
         let first = begun.first { !$0.steps.isEmpty }
         for (plan, steps) in first.map({ [$0] }) ?? begun {
             goOn(plan, steps, mayJudge: mayJudge)
-            if planIndex != nil { return true }
+            if planSchedule.hasPendingProposal { return true }
         }
         return false
     }
@@ -84,15 +81,14 @@ extension BastionNode {
             guard mayJudge else { return }
             let metadata = metadata(of: plan, step: steps.count + 1)
             if let refusal = judge(request, metadata).refusal {
-                planTriedAt = now
+                planSchedule.backOff(now: now)
                 return notYet(plan, steps, refusal.checks.first?.actual ?? refusal.message)
             }
             if isLate { return end(plan, .refused, "given up after 5 min: \(plan.message)") }
             log(.info, "plan.begins", "\(plan.action.text), as planned", ["plan": plan.id, "request_id": metadata.requestID.rawValue])
             let before = raft.lastIndex
             handle(request, id: 0, metadata, nil)
-            let isProposed = raft.lastIndex > before
-            (planIndex, planTriedAt) = isProposed ? (raft.lastIndex, nil) : (nil, now)
+            planSchedule.recordAttempt(proposedThrough: raft.lastIndex > before ? raft.lastIndex : nil, now: now)
         }
     }
 
@@ -110,13 +106,15 @@ extension BastionNode {
         }
         // A server that comes back takes a moment; what lasts is said.
         guard isToldAtOnce, plan.message.isEmpty, steps.isEmpty else { return }
-        planIndex = propose(.notePlan(id: plan.id, .refused(why)), rules: RuleMention.ids(in: why))
+        let index: LogIndex? = propose(.notePlan(id: plan.id, .refused(why)), rules: RuleMention.ids(in: why))
+        planSchedule.recordProposal(at: index)
     }
 
     private mutating func end(_ plan: PlannedChange, _ status: PlannedChange.Status, _ message: String) {
-        planTriedAt = nil
+        planSchedule.resetBackoff()
         log(status == .done ? .info : .warning, "plan.ended", "\(plan.action.text): \(status.rawValue): \(message)", ["plan": plan.id])
-        planIndex = propose(.notePlan(id: plan.id, .ended(status, message)))
+        let index: LogIndex? = propose(.notePlan(id: plan.id, .ended(status, message)))
+        planSchedule.recordProposal(at: index)
     }
 
     // MARK: Steps

@@ -57,7 +57,7 @@ extension BastionNode {
             policy = FailoverPolicy(settings: policy.settings)
             ledSince = now
             addressLeadershipBegan()
-            refusals = RefusalMemory()
+            refusals = RefusalThrottle()
             log(.info, "raft.became_leader", "became leader", ["term": "\(raft.term)"])
         } else {
             ledger = nil
@@ -177,9 +177,10 @@ extension BastionNode {
             if let reply { refuse(reply.id, refusal) }
             return nil
         }
+        let origin: RequestMetadata? = requests.metadata(for: trace)
         let requested = ClusterEntry(
             requestID: requestID, trace: trace, actor: actor, proposedTerm: raft.term.rawValue, wallTime: wallTime,
-            rules: rules, evidence: evidence, reason: reason ?? askedReason(trace), run: askedRun(trace), command: command)
+            rules: rules, evidence: evidence, reason: reason ?? origin?.reason, run: origin?.claim, command: command)
         let entry = state.admittingPastLocks(requested)
         if isRehearsal { return applyAtOnce(entry, reply) }
         do {

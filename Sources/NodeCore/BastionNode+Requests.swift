@@ -22,7 +22,7 @@ extension BastionNode {
             return refuse(id, BastionError(.busy, "the leader is not ready yet", hint: "try again in a second"))
         }
         log(.info, "request.received", "request received", ["request_id": m.requestID.rawValue, "request": request.name, "actor": m.actor])
-        note(request, id: id, m)
+        requests.record(request, id: id, metadata: m)
         if let objection = lockRefusal(of: request, m) ?? restoredRefusal(of: request) { return refuse(id, objection) }
         switch request {
         case .addPeer(let name, let host, let port, let learnerOnly):

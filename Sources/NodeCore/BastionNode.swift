@@ -39,6 +39,9 @@ package struct BastionNode: Sendable {
     var publisher: Publisher = Publisher()
     var actions: ActionTracker = ActionTracker()
     var promotionGate: PromotionGate = PromotionGate()
+    var planSchedule: PlanScheduler = PlanScheduler()
+    var requests: RequestTracker = RequestTracker()
+    var refusals: RefusalThrottle = RefusalThrottle()
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
@@ -63,15 +66,7 @@ package struct BastionNode: Sendable {
     package internal(set) var wakeAt: ClockStamp
     var appliedTerm = Term.zero
     var hookWatch = HookWatch()
-    /// The last proposal about a planned change.
-    var planIndex: LogIndex?
-    /// When a planned change was refused last.
-    var planTriedAt: ClockStamp?
-    var earlyRequests: [ArrivedRequest] = []
     var decision = PolicyDecision()
-    var refusals = RefusalMemory()
-    /// The last requests of operators, while this node leads: who asked for what, and why.
-    var asked: [AskedRequest] = []
     var ordersInForce: [NodeName: NodeOrder] = [:]
     var offeredAuthority: AuthorityOffer?
     var wasLeader = false
