@@ -5,25 +5,24 @@ import RaftCore
 /// When this node has to think. Most of its time nothing happens: heartbeats come, leases are renewed, and every fact is the one
 /// that was known before. Then agent, policy and routing are asked seldom; whatever changes is looked at in the step that brings it.
 extension BastionNode {
-    /// Limit: between two evaluations of a node that is not calm, and so many times fewer of one that is.
-    static let closely = Duration.milliseconds(50)
-    static let seldom = Duration.milliseconds(500)
     private static let patience = Duration.milliseconds(50)
     /// A calm node has heard of everybody within this time. An evaluation later it still is before reports count as old (DE7).
     private static let freshness = Duration.milliseconds(800)
 
+    /// Agent, policy and routing have run and have no pending work.
+    package var isCalm: Bool { evaluation.isCalm }
+
     /// When something has to be done without any other input.
     var nextWake: ClockStamp {
-        guard isCalm, !hasNews else {
-            let closely = now.advanced(by: BastionNode.closely)
+        guard isCalm, !evaluation.hasPendingChange else {
+            let closely = now.advanced(by: EvaluationScheduler.busyInterval)
             return (leaseEnds.filter { $0.raw > now.raw } + [closely]).min { $0.raw < $1.raw } ?? closely
         }
-        let election = lastTickAt.advanced(
-            by: .nanoseconds(Int64(raft.ticksUntilDue) * NodeSettings.tickNanoseconds - tickDebt))
+        let election = ticks.deadline(afterTicks: Int64(raft.ticksUntilDue))
         // The virtual address is renewed with each step (VI1).
         let address = self.address == nil ? nil : now.advanced(by: .milliseconds(100))
         // Most of the time something else wakes this node until then, and it thinks in the same step.
-        let thought = nextThought.advanced(by: BastionNode.patience)
+        let thought = evaluation.dueAt.advanced(by: BastionNode.patience)
         return [thought, election, renewalAt, address].compactMap { $0 }.min { $0.raw < $1.raw } ?? thought
     }
 
@@ -33,18 +32,11 @@ extension BastionNode {
         return [ledger.loss(of: primary.token, state: state), ledger.expiry(of: primary.token, state: state)].compactMap { $0 }
     }
 
-    /// Whether agent, policy and routing are asked in this step.
-    var mustThink: Bool { hasNews || (!isCalm && !isOnlyConsensus) || now.raw >= nextThought.raw }
-
     /// After agent, policy and routing were asked.
     mutating func noteThought() {
-        isCalm = findsCalm
-        guard isCalm else {
-            nextThought = now.advanced(by: BastionNode.closely)
-            return
-        }
-        let reports = raft.role == .leader ? [reportSchedule.reportedAt, reportSchedule.broadcastAt] : [reportSchedule.reportedAt]
-        nextThought = ([now] + reports.compactMap { $0 }).map { $0.advanced(by: BastionNode.seldom) }.min { $0.raw < $1.raw } ?? now
+        let isCalm: Bool = findsCalm
+        let broadcastAt: ClockStamp? = raft.role == .leader ? reportSchedule.broadcastAt : nil
+        evaluation.finish(isCalm: isCalm, reportTimes: [reportSchedule.reportedAt, broadcastAt], now: now)
     }
 
     /// What an input says that was not known, as far as it can be told before it is handled. Consensus tells by what it applies.
@@ -72,7 +64,7 @@ extension BastionNode {
     }
 
     private var isIdle: Bool {
-        stopping == nil && orderedHold == nil && actions.isIdle && waitingWrite == nil && proposals.isIdle
+        stopping == nil && orderedHold == nil && actions.isIdle && !stalls.hasPendingWrite && proposals.isIdle
             && membershipChanges.isEmpty && !requests.hasDeferred && !stateMarks.isAwaitingArchive
             && raft.appliedIndex == raft.lastIndex && publisher.observeInterval ?? .seconds(1) == .seconds(1)
     }
@@ -86,7 +78,7 @@ extension BastionNode {
 
     /// Every server answers, and all but the primary's stream.
     private var isServing: Bool {
-        let oldest = raft.role == .leader ? BastionNode.freshness : BastionNode.freshness + BastionNode.seldom
+        let oldest = raft.role == .leader ? BastionNode.freshness : BastionNode.freshness + EvaluationScheduler.calmInterval
         return state.dataNodes.allSatisfy { node in
             guard node.standing == .ready, let timed = reports[node.name], now.since(timed.at) <= oldest,
                 let facts = timed.report.facts, facts.server != nil, facts.storage == .healthy, !facts.refusesSessions
@@ -102,7 +94,7 @@ extension BastionNode {
 
     private var isLeadingCalmly: Bool {
         guard isReadyLeader, decision.command == nil, decision.orders.isEmpty, decision.refusal.isEmpty, !decision.splitBrain,
-            !reportSchedule.isBroadcastRequested, !policy.countsTime(state), policyNotBefore.map({ now.raw >= $0.raw }) ?? true,
+            !reportSchedule.isBroadcastRequested, !policy.countsTime(state), stalls.allowsPolicy(at: now),
             leaseRelay.map({ now.since($0.at) > LeaseRelay.lasts }) ?? true
         else { return false }
         guard let primary = state.primary, let expiry = ledger?.expiry(of: primary.token, state: state) else { return true }

@@ -39,7 +39,7 @@ extension BastionNode {
     /// Those whose time has come, and all when this node does not lead any more.
     mutating func takeUpEarlyRequests() {
         guard requests.hasDeferred else { return }
-        hasNews = true
+        evaluation.recordChange()
         for request in requests.removeDeferred() { arrived(request) }
     }
 

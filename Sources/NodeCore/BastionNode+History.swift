@@ -26,7 +26,7 @@ extension BastionNode {
         let timed = reports[primary.node]
         guard table.primary != nil else {
             // Nothing was heard since this daemon began.
-            if raft.leader == nil, lastLeaderContact == nil { return .unknown }
+            if raft.leader == nil, leadership.lastContact == nil { return .unknown }
             if table.splitBrain { return .impossible(.splitBrain, since: nil) }
             // A lost machine is replaced seconds after its last word. One that still talks was well until now.
             let silentSince = timed.flatMap { now.since($0.at) > .seconds(1) ? $0.at : nil }

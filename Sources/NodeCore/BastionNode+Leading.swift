@@ -41,14 +41,12 @@ extension BastionNode {
     }
 
     /// One command of the policy at a time: the next decision sees its result.
-    private var mayDecide: Bool { mayDecideAgain && !proposals.hasPendingPolicyCommand }
-
-    private var mayDecideAgain: Bool { policyNotBefore.map { now.raw >= $0.raw } ?? true }
+    private var mayDecide: Bool { stalls.allowsPolicy(at: now) && !proposals.hasPendingPolicyCommand }
 
     /// LE8: a release is a fact once the guard has told it. The appointment that waited for it follows it at once, so that one flush writes
     /// both; behind anything else in the log it would be refused.
     mutating func appoint(behind release: ClusterCommand) {
-        guard mayDecideAgain, let ledger else { return }
+        guard stalls.allowsPolicy(at: now), let ledger else { return }
         var next = state
         let entry = ClusterEntry(actor: DecisionRecord.policy, proposedTerm: raft.term.rawValue, wallTime: wallTime, command: release)
         guard next.apply(entry, term: raft.term.rawValue, index: raft.lastIndex.rawValue) == .applied else { return }
@@ -62,10 +60,10 @@ extension BastionNode {
 
     /// RA18, ST9: a leader whose own disk needs more than 1 s for a write hands over.
     private mutating func handOverOnStall() {
-        guard let waiting = waitingWrite, now.since(waiting.since) > .seconds(1), !raft.isTransferring,
-            transferredAt.map({ now.since($0) >= .seconds(2) }) ?? true
+        guard stalls.isDiskStalled(at: now), !raft.isTransferring,
+            leadership.mayTransfer(cooldown: .seconds(2), now: now)
         else { return }
-        transferredAt = now
+        leadership.recordTransferAttempt(now: now)
         if handOver(to: nil) {
             log(.warning, "raft.disk_stall", "hands leadership over: a write has waited for more than 1 s", ["rule": "RA18"])
         }
@@ -159,8 +157,8 @@ extension BastionNode {
     private mutating func considerPlacement() {
         if moveTowardsPrimary() { return }
         guard state.primary?.memberID == identity.memberID, state.operation == nil, state.hold == nil,
-            let since = ledSince, now.since(since) >= .seconds(10), !raft.isTransferring, !membershipChanges.hasPendingAdds,
-            transferredAt.map({ now.since($0) >= .seconds(60) }) ?? true
+            leadership.hasLed(for: .seconds(10), now: now), !raft.isTransferring, !membershipChanges.hasPendingAdds,
+            leadership.mayTransfer(cooldown: .seconds(60), now: now)
         else { return }
         let fit = raft.progress.sorted { $0.key < $1.key }.first { server, progress in
             !progress.isLearner && progress.ticksSinceContact < 50 && progress.matchIndex == raft.lastIndex
@@ -168,7 +166,7 @@ extension BastionNode {
                     .map { now.since($0.at) < .seconds(1) } ?? false
         }
         guard let target = fit?.key else { return }
-        transferredAt = now
+        leadership.recordTransferAttempt(now: now)
         if handOver(to: target) {
             log(.info, "raft.placement", "hands leadership over: the primary runs on this node", ["rule": "RA17"])
         }

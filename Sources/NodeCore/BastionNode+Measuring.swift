@@ -6,13 +6,6 @@ import RaftCore
 extension BastionNode {
     mutating func measure(_ measurement: NodeMeasurement) { effects.append(.measured(measurement)) }
 
-    /// A leader that comes back as leader is no change.
-    mutating func measureLeader() {
-        guard let leader = raft.leader, leader != lastLeader else { return }
-        if lastLeader != nil { measure(.leaderChanged) }
-        lastLeader = leader
-    }
-
     mutating func measureApplied(_ entry: LogEntry, _ command: ClusterCommand, _ result: ApplyResult, before: ClusterState) {
         if let latency = proposals.stopTimer(for: entry.index, now: now), raft.role == .leader, entry.term == raft.term {
             measure(.applied(latency))

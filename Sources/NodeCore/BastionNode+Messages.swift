@@ -7,13 +7,13 @@ extension BastionNode {
     mutating func receive(_ message: PeerMessage, from: MemberID) {
         switch message {
         case .raft(let raftMessage):
-            if raftMessage.from == raft.leader { lastLeaderContact = now }
+            if raftMessage.from == raft.leader { leadership.recordContact(now: now) }
             if isStranger(from, raftMessage) {
                 send(.removed(from), to: from)
                 return
             }
             raft.step(raftMessage)
-            if raftMessage.from == raft.leader { lastLeaderContact = now }
+            if raftMessage.from == raft.leader { leadership.recordContact(now: now) }
         case .node(let nodeMessage): receive(nodeMessage, from: from)
         case .still(let still): receive(still, from: from)
         }
@@ -77,7 +77,7 @@ extension BastionNode {
     private mutating func received(_ report: NodeReport, from: MemberID) {
         guard report.memberID == from, state.nodes[report.node]?.memberID == from else { return }
         let change: ReportStore.Change = reports.record(report, now: now)
-        if change != .unchanged { hasNews = true }
+        if change != .unchanged { evaluation.recordChange() }
         if change == .urgent { reportSchedule.requestBroadcast() }
     }
 
@@ -85,7 +85,7 @@ extension BastionNode {
         guard report.term == raft.term.rawValue, raft.role != .leader,
             from.rawValue == raft.leader?.rawValue || raft.leader == nil
         else { return }
-        if reports.recordFromLeader(report, now: now) { hasNews = true }
+        if reports.recordFromLeader(report, now: now) { evaluation.recordChange() }
     }
 
     mutating func send(_ message: NodeMessage, to member: MemberID, lane: NodeEffect.Lane = .urgent) {

@@ -15,8 +15,8 @@ extension BastionNode {
     /// No leader was heard for `leases.wait` (PX2).
     var isCutOff: Bool {
         guard raft.role != .leader else { return false }
-        guard let lastLeaderContact else { return true }
-        return now.since(lastLeaderContact) > .milliseconds(state.leases.waitMilliseconds)
+        guard let contact = leadership.lastContact else { return true }
+        return now.since(contact) > .milliseconds(state.leases.waitMilliseconds)
     }
 
     var isSplitBrain: Bool { raft.role == .leader ? decision.splitBrain : freshLeaderReport?.splitBrain ?? false }

@@ -14,7 +14,7 @@ extension BastionNode {
             let ready = raft.ready()
             if ready.isEmpty { return }
             if let batch = ready.persist {
-                if waitingWrite == nil { waitingWrite = (batch.number, now) }
+                stalls.recordWrite(number: batch.number, now: now)
                 effects.append(.persist(batch))
             }
             for message in ready.messages { sendRaft(message) }
@@ -38,28 +38,28 @@ extension BastionNode {
     }
 
     private mutating func noteRole() {
-        if raft.leader != knownLeader {
-            knownLeader = raft.leader
-            hasNews = true
+        let change: LeadershipTracker.LeaderChange = leadership.observe(leader: raft.leader)
+        if change != .unchanged {
+            evaluation.recordChange()
             // A new leader is asked at once and told everything at once.
             holder.retrySoon(now: now)
             reportSchedule.requestReport()
-            measureLeader()
+            if change == .replaced { measure(.leaderChanged) }
         }
         let leads = raft.role == .leader
-        if leads { lastLeaderContact = now }
-        guard leads != wasLeader || (leads && ledger?.term != raft.term.rawValue) else { return }
-        wasLeader = leads
-        hasNews = true
+        if leads { leadership.recordContact(now: now) }
+        guard leads != leadership.isLeading || (leads && ledger?.term != raft.term.rawValue) else { return }
+        evaluation.recordChange()
         proposals.unblockPolicy()
         if leads {
             ledger = LeaseLedger(term: raft.term.rawValue, becameLeaderAt: now)
             policy = FailoverPolicy(settings: policy.settings)
-            ledSince = now
+            leadership.beginLeading(now: now)
             addressLeadershipBegan()
             refusals = RefusalThrottle()
             log(.info, "raft.became_leader", "became leader", ["term": "\(raft.term)"])
         } else {
+            leadership.endLeading()
             ledger = nil
             ordersInForce = [:]
             addressLeadershipEnded()
@@ -71,7 +71,7 @@ extension BastionNode {
     }
 
     private mutating func install(_ snapshot: Snapshot) {
-        hasNews = true
+        evaluation.recordChange()
         do {
             state = try StateCodec.decode(ClusterState.self, snapshot.data)
             appliedTerm = snapshot.term
@@ -86,7 +86,7 @@ extension BastionNode {
     }
 
     private mutating func apply(_ entry: LogEntry) {
-        if entry.kind != .command || entry.term != appliedTerm { hasNews = true }
+        if entry.kind != .command || entry.term != appliedTerm { evaluation.recordChange() }
         appliedTerm = entry.term
         snapshots.recordEntry(byteCount: entry.payload.count)
         switch entry.kind {
@@ -95,7 +95,7 @@ extension BastionNode {
         case .command:
             do {
                 let command = try StateCodec.decode(ClusterEntry.self, entry.payload)
-                if !command.command.isOnlyKept { hasNews = true }
+                if !command.command.isOnlyKept { evaluation.recordChange() }
                 let whole = checksInvariants ? state : nil
                 let before = lookingBack
                 let result = state.apply(command, term: entry.term.rawValue, index: entry.index.rawValue)

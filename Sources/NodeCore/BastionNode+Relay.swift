@@ -43,11 +43,11 @@ extension BastionNode {
     mutating func moveTowardsPrimary() -> Bool {
         guard let primary = state.primary, let relay = freshRelay(to: primary.memberID), now.since(relay.since) >= LeaseRelay.movesAfter,
             isOutOfContact(primary.memberID), !raft.isTransferring, !membershipChanges.hasPendingAdds,
-            transferredAt.map({ now.since($0) >= .seconds(5) }) ?? true
+            leadership.mayTransfer(cooldown: .seconds(5), now: now)
         else { return false }
         let target = ServerID(rawValue: relay.member.rawValue)
         guard raft.membership.voters.contains(target), raft.progress[target]?.matchIndex == raft.lastIndex else { return false }
-        transferredAt = now
+        leadership.recordTransferAttempt(now: now)
         guard handOver(to: target) else { return false }
         log(.warning, "raft.placement", "hands leadership over: only another member reaches the primary", ["rule": "RA17"])
         return true

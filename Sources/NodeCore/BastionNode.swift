@@ -23,7 +23,6 @@ package struct BastionNode: Sendable {
     package internal(set) var facts: PostgresFacts?
     package internal(set) var pledgedBallot: FencingToken
     var provenPeers: [MemberID] = []
-    var lastLeaderContact: ClockStamp?
     var progressRecorder: ProgressRecorder
     let loggedMembers: LoggedMembers
 
@@ -42,39 +41,26 @@ package struct BastionNode: Sendable {
     var planSchedule: PlanScheduler = PlanScheduler()
     var requests: RequestTracker = RequestTracker()
     var refusals: RefusalThrottle = RefusalThrottle()
+    var leadership: LeadershipTracker = LeadershipTracker()
+    var stalls: StallDetector = StallDetector()
+    var evaluation: EvaluationScheduler
+    var ticks: TickCounter
 
     // Book-keeping of this step and of what is under way.
     var now: ClockStamp
+    /// When the next `tick` is needed if nothing else comes until then.
+    package private(set) var wakeAt: ClockStamp
     var wallTime: Int64 = 0
     var effects: [NodeEffect] = []
     /// The checks of the request that is being carried out.
     var review = ChangeReview()
     /// This value is a copy, made to see what a request would do.
     var isRehearsal = false
-    var tickDebt: Int64 = 0
-    var lastTickAt: ClockStamp
-    /// Something changed that agent, policy or routing have not seen yet.
-    var hasNews = true
-    /// What this step was told.
-    var isOnlyConsensus = false
-    var isOnlyTick = false
-    /// They were asked, and nothing is under way or missing.
-    package internal(set) var isCalm = false
-    /// When they are asked again although nothing changes.
-    var nextThought: ClockStamp
-    /// When the next `tick` is needed if nothing else comes until then.
-    package internal(set) var wakeAt: ClockStamp
     var appliedTerm = Term.zero
     var hookWatch = HookWatch()
     var decision = PolicyDecision()
     var ordersInForce: [NodeName: NodeOrder] = [:]
     var offeredAuthority: AuthorityOffer?
-    var wasLeader = false
-    var knownLeader: ServerID?
-    /// The last leader there was, for the count of changes.
-    var lastLeader: ServerID?
-    var ledSince: ClockStamp?
-    var transferredAt: ClockStamp?
     var leaseRelay: LeaseRelay?
     var stopping: Stopping?
     var orderedHold: OrderedHold?
@@ -89,10 +75,6 @@ package struct BastionNode: Sendable {
     var history: ClusterHistory?
     /// RA14: the end of the log at the start; before it is applied again the state is that of an old snapshot.
     let replayTarget: LogIndex
-    /// RA18: the oldest write that is not durable yet, and since when it is waited for.
-    var waitingWrite: (number: UInt64, since: ClockStamp)?
-    /// RA18: after a pause of this process the policy waits one lease.
-    var policyNotBefore: ClockStamp?
 
     package init(
         identity: NodeIdentity, durable: DurableState, settings: NodeSettings, pledgedBallot: FencingToken, seed: UInt64,
@@ -107,9 +89,9 @@ package struct BastionNode: Sendable {
         startedAt = now
         electionFollowsLease = settings.electionFollowsLease
         checksInvariants = settings.checksInvariants
-        lastTickAt = now
-        nextThought = now
-        wakeAt = now.advanced(by: BastionNode.closely)
+        ticks = TickCounter(now: now)
+        evaluation = EvaluationScheduler(now: now)
+        wakeAt = now.advanced(by: EvaluationScheduler.busyInterval)
         raft = RaftNode(
             id: ServerID(rawValue: identity.memberID.rawValue), settings: settings.raft, durable: durable,
             initialMembership: Membership(), seed: seed)
@@ -149,10 +131,9 @@ package struct BastionNode: Sendable {
         effects.removeAll(keepingCapacity: true)
         passTime()
         takeUpEarlyRequests()
-        isOnlyConsensus = inputs.allSatisfy(\.isOnlyConsensus)
-        isOnlyTick = inputs.allSatisfy(\.isTick)
+        evaluation.classify(inputs)
         for input in inputs {
-            if !hasNews { hasNews = isNews(input) }
+            if !evaluation.hasPendingChange, isNews(input) { evaluation.recordChange() }
             handle(input)
         }
         drainRaft()
@@ -168,11 +149,8 @@ package struct BastionNode: Sendable {
     package mutating func think() -> [NodeEffect] {
         effects.removeAll(keepingCapacity: true)
         if isRemoved { return [] }
-        if mustThink {
-            // Whatever turns up in the meantime is looked at in the next step.
-            let hadNews = hasNews
-            hasNews = false
-            runAgent(isTick: isOnlyTick && !hadNews)
+        if evaluation.isDue(at: now) {
+            runAgent(isTick: evaluation.begin())
             lead()
             drainRaft()
             report()
@@ -192,7 +170,7 @@ package struct BastionNode: Sendable {
         case .tick: break
         case .message(let from, let message): receive(message, from: from)
         case .persisted(let number):
-            if let waiting = waitingWrite, waiting.number <= number { waitingWrite = nil }
+            stalls.recordPersisted(through: number)
             raft.persisted(through: number)
         case .observed(let facts): self.facts = facts
         case .guardReported(let report): guardReported(report)
@@ -224,21 +202,13 @@ package struct BastionNode: Sendable {
 
     /// Raft counts ticks of 10 ms of raw time.
     private mutating func passTime() {
-        let pause = now.since(wakeAt)
-        // Not extended while it runs: a machine that is always slow must still decide.
-        if pause > .milliseconds(200), policyNotBefore.map({ now.raw >= $0.raw }) ?? true {
-            policyNotBefore = now.advanced(by: .milliseconds(state.leases.durationMilliseconds))
-        }
-        wakeAt = now.advanced(by: BastionNode.closely)
-        tickDebt += max(0, now.raw - lastTickAt.raw)
-        lastTickAt = now
-        if electionFollowsLease { raft.settings.follow(lease: .milliseconds(state.leases.durationMilliseconds)) }
+        let lease: Duration = .milliseconds(state.leases.durationMilliseconds)
+        stalls.recordWakeUp(scheduledAt: wakeAt, lease: lease, now: now)
+        wakeAt = now.advanced(by: EvaluationScheduler.busyInterval)
+        if electionFollowsLease { raft.settings.follow(lease: lease) }
         raft.settings.prefersNotToLead = state.primary?.memberID == identity.memberID  // RA17
-        let ticks = tickDebt / NodeSettings.tickNanoseconds
-        guard ticks > 0 else { return }
-        tickDebt -= ticks * NodeSettings.tickNanoseconds
-        // RA18: after a long pause only as much time passes at once as a leader needs to notice that it is cut off.
-        raft.tick(Int(min(ticks, 400)))
+        let elapsed: Int = ticks.advance(to: now)
+        if elapsed > 0 { raft.tick(elapsed) }
     }
 
     private mutating func guardReported(_ report: GuardReport) {

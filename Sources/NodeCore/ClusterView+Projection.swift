@@ -11,7 +11,7 @@ extension BastionNode {
         v.capturedAt = WallTime.text(milliseconds: wallTime)
         v.systemIdentifier = state.systemIdentifier
         v.raft = raftView(now)
-        v.staleSeconds = raft.leader == nil ? lastLeaderContact.map { now.since($0).inSeconds } ?? 0 : 0
+        v.staleSeconds = raft.leader == nil ? leadership.lastContact.map { now.since($0).inSeconds } ?? 0 : 0
         v.peers = raft.role == .leader ? peerViews : reports.leaderReport?.peers ?? peersWithoutLeader
         v.splitBrain = isSplitBrain
         v.virtualAddress = address?.view
@@ -86,7 +86,7 @@ extension BastionNode {
         r.commitIndex = raft.commitIndex.rawValue
         r.appliedIndex = raft.appliedIndex.rawValue
         r.lastLogIndex = raft.lastIndex.rawValue
-        r.lastContactMilliseconds = r.isLeader ? 0 : lastLeaderContact.map { now.since($0).inMilliseconds }
+        r.lastContactMilliseconds = r.isLeader ? 0 : leadership.lastContact.map { now.since($0).inMilliseconds }
         r.voters = raft.membership.voters.count
         r.votersReachable = r.isLeader ? raft.votersInContact : freshLeaderReport?.votersReachable ?? (raft.leader == nil ? 1 : 0)
         r.hasQuorum = r.voters > 0 && raft.leader != nil && r.votersReachable * 2 > r.voters

@@ -1,0 +1,32 @@
+import ClusterModel
+import FailoverCore
+
+/// RA18: detects a stalled disk and a paused process.
+struct StallDetector: Sendable {
+    /// Limit: a slower write makes a leader hand over (ST9).
+    private static let writeTimeout: Duration = .seconds(1)
+    /// Limit: a later wake-up counts as a pause.
+    private static let pauseThreshold: Duration = .milliseconds(200)
+
+    private var oldestWrite: (number: UInt64, since: ClockStamp)?
+    private var policyNotBefore: ClockStamp?
+
+    var hasPendingWrite: Bool { oldestWrite != nil }
+
+    mutating func recordWrite(number: UInt64, now: ClockStamp) {
+        if oldestWrite == nil { oldestWrite = (number, now) }
+    }
+
+    mutating func recordPersisted(through number: UInt64) {
+        if let oldestWrite, oldestWrite.number <= number { self.oldestWrite = nil }
+    }
+
+    func isDiskStalled(at now: ClockStamp) -> Bool { oldestWrite.map { now.since($0.since) > Self.writeTimeout } ?? false }
+
+    /// After a pause the policy waits one lease. The wait is not extended: a machine that is always slow must still decide.
+    mutating func recordWakeUp(scheduledAt: ClockStamp, lease: Duration, now: ClockStamp) {
+        if now.since(scheduledAt) > Self.pauseThreshold, allowsPolicy(at: now) { policyNotBefore = now.advanced(by: lease) }
+    }
+
+    func allowsPolicy(at now: ClockStamp) -> Bool { policyNotBefore.map { now.raw >= $0.raw } ?? true }
+}
