@@ -44,7 +44,9 @@ struct RunEvidence {
     private var runbookFiles: [String] { TextFiles.entries(folder.path).filter { $0.hasSuffix(".yaml") } }
 
     /// Writes a tar.gz with a `SHA256SUMS` file. What was not recorded, as in runs of earlier versions, is reported as a warning.
-    func export(journal: Journal, to path: String) async throws(BastionError) -> OperationResult {
+    ///
+    /// - Parameter clusterText: Exported instead of the local journal. It is not adopted: only a confirmed takeover does that.
+    func export(journal: Journal, clusterText: String?, to path: String) async throws(BastionError) -> OperationResult {
         let memory = RunMemory(journal)
         guard journal.status != nil else {
             throw BastionError(
@@ -56,7 +58,7 @@ struct RunEvidence {
         var members: [FileBundle.Member] = []
         var warnings: [String] = []
         for name in RunEvidence.files + runbookFiles {
-            guard let text = read(name) else {
+            guard let text = name == "journal.jsonl" ? clusterText ?? read(name) : read(name) else {
                 warnings.append("\(name) was not recorded for this run")
                 continue
             }

@@ -22,12 +22,13 @@ package final class RunFolder {
     }
 
     package static func journal(_ root: String, _ run: String) throws(BastionError) -> Journal {
-        guard let text = TextFiles.read("\(root)/\(run)/journal.jsonl") else {
-            throw BastionError(
-                .notFound, "there is no run \"\(run)\" on this machine", detail: "Searched: \(root).",
-                hint: "see `pgbastion runbook history`")
-        }
+        guard let text = TextFiles.read("\(root)/\(run)/journal.jsonl") else { throw notFound(runID: run, root: root) }
         return try Journal.read(text)
+    }
+
+    static func notFound(runID: String, root: String) -> BastionError {
+        BastionError(
+            .notFound, "there is no run \"\(runID)\" on this machine", detail: "Searched: \(root).", hint: "see `pgbastion runbook history`")
     }
 
     /// Opens, and makes when it is new. The kernel gives the lock back when the process dies.

@@ -166,20 +166,24 @@ package struct RunbookRunner: Sendable {
         return try await carryOut(order, in: found.folder)
     }
 
-    /// Whoever has an API token can write a journal, so its parameters are shown before they decide what runs on a machine.
     private func confirmTakeover(of order: RunOrder) async throws(BastionError) {
-        let params = order.params.sorted { $0.key < $1.key }.filter { !$0.value.isNull }.map { " \($0.key)=\($0.value.plainText)" }
-        console.note(VisibleText.line("taking over the run of \(order.memory.user): \(order.main.name)\(params.joined())"))
-        guard order.usesSSH || order.allowsExec else { return }
-        guard await console.answer(.confirm(step: "takeover", message: "Run programs with these parameters?", type: nil)) == .yes else {
-            throw BastionError(.notConfirmed, "not confirmed; nothing was done", hint: "check the parameters, then pass --yes")
+        let takeover: RunTakeover = RunTakeover(order: order)
+        let heading: String = VisibleText.line("taking over the run of \(order.memory.user): \(order.main.name)")
+        let summary: String = ([heading] + takeover.inputs).joined(separator: "\n  ")
+        let privileges: [String] = takeover.privileges
+        guard !privileges.isEmpty, !console.assumesYes else { return console.note(summary) }
+        let warning: String = VisibleText.line(
+            "Any operator could have written these values, and the run uses \(privileges.joined(separator: ", ")).")
+        guard await console.answer(.confirm(step: "takeover", message: "\(summary)\n\(warning) Continue?", type: nil)) == .yes else {
+            throw BastionError(
+                .notConfirmed, "the takeover was not confirmed; nothing was changed",
+                detail: console.isInteractive ? nil : "\(summary)\n\(warning)", hint: "check the values, then pass --yes")
         }
     }
 
     package func export(_ runID: String, to path: String) async throws(BastionError) -> OperationResult {
         let found = try await locator.find(runID: runID)
-        if let text = found.clusterText { try found.folder.replaceJournal(text: text) }
-        return try await RunEvidence(folder: found.folder).export(journal: found.journal, to: path)
+        return try await RunEvidence(folder: found.folder).export(journal: found.journal, clusterText: found.clusterText, to: path)
     }
 
     private var locator: RunLocator { RunLocator(root: root, daemon: StateFetcher(connect: connect)) }
