@@ -6,11 +6,16 @@ metadata:
   guide: "#split-brain-detection"
   description: >-
     Transactions that only the other server has are lost to the cluster. Its data directory is kept, so that rows can be recovered
-    manually. Compare timelines and LSNs before choosing.
+    manually. Compare timelines and LSNs before choosing. A guard stops a second primary by itself, so a split brain lasts only in a
+    cluster that was restored or recovered while two servers were writable.
   risk: destructive
   estimated: 30m
 parameters:
-  - { name: keep, type: node, required: true, prompt: Server whose data is kept, where: { role: { equals: primary } } }
+  - name: keep
+    type: node
+    required: true
+    prompt: Server whose data is kept
+    where: { role: { in: [ primary, unknown ] }, state: { equals: running } }
 timeout: 14h
 preconditions:
   - { id: quorum, check: cluster.has_quorum, hint: "Use the runbook recover-lost-quorum." }
@@ -21,6 +26,7 @@ preconditions:
 steps:
   - id: pause
     run: pause
+    when: { path: primary.name, exists: true }
     with: { for: 12h, reason: "two writable servers, ${run.id}" }
   - { id: positions, title: Timelines and positions of both, run: replication.status }
   - id: approve
@@ -29,14 +35,25 @@ steps:
       message: "${params.keep} is kept. The other writable server is fenced, and its data replaced."
   - id: fence-others
     for_each:
-      in: { nodes: { name: { not_equals: "${params.keep}" }, role: { equals: primary } } }
+      in: { nodes: { name: { not_equals: "${params.keep}" }, role: { in: [ primary, unknown ] }, state: { equals: running } } }
       as: other
     steps:
       - { id: fence, run: node.fence, with: { node: "${other.name}" }, point_of_no_return: true }
   - id: promote
     run: failover
     with: { to: "${params.keep}" }
-    skip_if: { all: [ { path: primary.name, equals: "${params.keep}" }, { path: primary.verified, equals: true } ] }
+    skip_if:
+      any:
+        - { path: primary.name, exists: false }
+        - all: [ { path: primary.name, equals: "${params.keep}" }, { path: primary.verified, equals: true } ]
+    undo: none
+  - id: accept
+    title: A restored cluster has no primary until one is accepted
+    run: resume
+    with: { accept_primary: "${params.keep}", allow_unknown_loss: true }
+    when: { path: primary.name, exists: false }
+    timeout: 5m
+    retry: { attempts: 3, delay: 5s, on: [ unreachable, unavailable ] }
     undo: none
   - id: settled
     wait:

@@ -76,8 +76,8 @@ def test_incidents(lab):
     expect(lab.primary() is node3, "node3 is not the primary")
 
 
-def test_split_brain(lab):
-    """A replica that is promoted by hand is fenced by its guard before anyone can type a command, so the runbook can only refuse."""
+def test_second_primary_is_stopped_by_its_guard(lab):
+    """That happens before anyone can type a command, so resolve-split-brain has nothing to do."""
     node3 = lab.machine("node3", watched=False)
     nodes = node1, _, _ = lab.cluster(3)
     lab.write(10)
@@ -87,8 +87,36 @@ def test_split_brain(lab):
     wait("node3's server was stopped", 60, lambda: node3.sql("SELECT pg_postmaster_start_time()") != started)
     lab.wait_healthy(nodes)
     expect(node1.run("pgbastion runbook run resolve-split-brain -p keep=node1 --confirm main", check=False).status == 3, "it ran")
-    report(node1, "resolve-split-brain", expected="failed", result="refused: the guard had already fenced the second server")
     expect(lab.primary() is node1, "node1 is not the primary")
+
+
+def test_split_brain(lab):
+    """While pgbastion is down everywhere, operators start two writable servers by hand. Then they restore the cluster state."""
+    node3 = lab.machine("node3", watched=False)
+    nodes = node1, node2, _ = lab.cluster(3)
+    lab.write(10)
+    node1.run("pgbastion backup --copy-to /store/state")
+    for node in reversed(nodes):
+        node.run("systemctl disable pgbastion")
+        node.power_off()
+    for node in nodes:
+        node.power_on()
+    pg_ctl = "/usr/lib/postgresql/15/bin/pg_ctl -D /var/lib/postgresql/15/main"
+    for node in (node1, node3):
+        node.run(f"{pg_ctl} -l /tmp/log -o '-p 5434 -c listen_addresses=*' start </dev/null >/dev/null", user="postgres")
+    node3.run(f"{pg_ctl} promote", user="postgres")
+    node3.sql("SET synchronous_commit = local; CREATE TABLE diverged ()")
+    node1.run("pgbastion restore latest --dir /store/state --bootstrap --confirm main && systemctl enable --now pgbastion")
+    for node in (node2, node3):
+        node.run(f"pgbastion node reset --confirm {node.name} && systemctl enable --now pgbastion")
+        node1.run(f"pgbastion node rejoin {node.name} {node.address}")
+    node1.run("pgbastion wait split_brain=true")
+    hint = "pgbastion runbook run resolve-split-brain -p keep=node3"
+    wait("status names the runbook", 60, lambda: hint in node1.run("pgbastion status", check=False))
+    run_attended(node1, "resolve-split-brain -p keep=node1")
+    lab.wait_healthy(nodes)
+    expect(lab.primary() is node1 and node3.sql("SELECT to_regclass('diverged')") == "", "node3 is not a replica of node1")
+    expect(any(node3.path("/var/lib/postgresql/15").glob("main.*/*")), "the diverged data of node3 were not kept")
 
 
 @short

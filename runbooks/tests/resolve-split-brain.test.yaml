@@ -78,3 +78,20 @@ cases:
     setup: [ { run: sandbox.load } ]
     params: { keep: node1 }
     expect: { status: failed, exit: 3, failed_check: split }
+  - name: a restored cluster accepts the kept server
+    state: builtin:split-brain
+    patch: [ { path: primary.name, set: null } ]
+    params: { keep: node1 }
+    answers: { approve: node1 }
+    expect:
+      status: succeeded
+      executed_once: [ fence, accept, clone ]
+      final:
+        - { path: primary.name, equals: node1 }
+  - name: the kept server is not accepted; the other one stays fenced
+    state: builtin:split-brain
+    patch: [ { path: primary.name, set: null } ]
+    params: { keep: node1 }
+    answers: { approve: node1 }
+    faults: [ { step: accept, error: failed } ]
+    expect: { status: failed, exit: 7, failed_step: accept }

@@ -47,6 +47,11 @@ package struct PrimaryAdvisor: Sendable {
         guard let barrier = state.barrier, barrier.accepted == nil, !state.isStandby else { return nil }
         let problem: String = "the cluster was restored and waits for its primary to be accepted"
         guard let newest else { return RecoveryHint(problem: "\(problem); no member has reported usable data yet") }
+        guard state.dataNodes.count(where: { reports[$0.name]?.facts?.server?.isInRecovery == false }) < 2 else {
+            return RecoveryHint(
+                problem: "\(problem); several servers are writable, and \(newest) has the most WAL", mayLoseData: true,
+                steps: [.init(on: node, run: "pgbastion runbook run resolve-split-brain -p keep=\(newest)")])
+        }
         return RecoveryHint(
             problem: "\(problem); \(newest) has the newest data of the current members", condition: condition, mayLoseData: true,
             steps: [.init(on: node, run: "pgbastion resume --accept-primary \(newest)")])

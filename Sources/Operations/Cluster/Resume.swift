@@ -6,6 +6,7 @@ package enum ResumeOperation: CatalogueOperation {
         package var acceptPrimary: NodeName?
         package var assumeDead: [NodeName]?
         package var preferNewest: Bool?
+        package var allowUnknownLoss: Bool?
         package init(acceptPrimary: NodeName? = nil, assumeDead: [NodeName]? = nil) {
             self.acceptPrimary = acceptPrimary
             self.assumeDead = assumeDead
@@ -28,6 +29,9 @@ package enum ResumeOperation: CatalogueOperation {
                 example: "node2"),
             ParameterDefinition(
                 name: "prefer_newest", kind: .flag, help: "with --accept-primary: promote another member instead if it has newer data"),
+            ParameterDefinition(
+                name: "allow_unknown_loss", kind: .flag, help: "with --accept-primary: even if another member has newer data (destructive)",
+                raisesRiskTo: .destructive),
         ],
         risk: .reversible, scope: .leader, checks: ["one_primary", "not_most_recent*"],
         errorCodes: [.noLeader, .preconditionFailed, .notFound],
@@ -35,10 +39,12 @@ package enum ResumeOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> PauseOutput {
         if let primary = input.acceptPrimary {
+            var context: OperationContext = context
+            if input.allowUnknownLoss == true { context.metadata.overrides.append("not_most_recent") }
             return try await accept(primary, input: input, in: context)
         }
-        guard input.assumeDead == nil, input.preferNewest != true else {
-            let option = input.assumeDead == nil ? "prefer_newest" : "assume_dead"
+        guard input.assumeDead == nil, input.preferNewest != true, input.allowUnknownLoss != true else {
+            let option = input.assumeDead != nil ? "assume_dead" : input.preferNewest == true ? "prefer_newest" : "allow_unknown_loss"
             throw BastionError(.invalidRequest, "\(option) needs accept_primary", hint: "`pgbastion resume --accept-primary NODE`")
         }
         return try await PauseOutput.change(.resume, active: false, in: context)
