@@ -147,6 +147,10 @@ class Lab:
             self.configure(node, join=None if node is nodes[0] else nodes[0], settings=settings)
             node.run("systemctl enable --now pgbastion")
         self.wait_healthy(nodes)
+        # Parallel labs can starve a forming cluster until it fails over, and tests rely on where the primary is.
+        if self.primary() is not nodes[0]:
+            nodes[0].run(f"pgbastion switchover --to {nodes[0].name} --yes")
+            self.wait_healthy(nodes)
         return nodes
 
     def writable(self) -> list[Machine]:
