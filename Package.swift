@@ -88,7 +88,7 @@ let package = Package(
         .target(
             name: "PostgresControl",
             dependencies: [
-                "ClusterModel", "CLibPQ", "CLinux",
+                "ClusterModel", "DataCore", "CLibPQ", "CLinux",
                 .product(name: "Subprocess", package: "swift-subprocess"),
             ],
             swiftSettings: compact),
@@ -120,6 +120,7 @@ let package = Package(
         // L1
         .target(name: "FailoverCore", dependencies: ["ClusterModel", "Digests"], swiftSettings: pure),
         .target(name: "NodeCore", dependencies: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"], swiftSettings: pure),
+        .target(name: "DataCore", swiftSettings: pure),
         // L0
         .target(name: "Digests", dependencies: ["COpenSSL"], swiftSettings: pure),
         .target(name: "ClusterModel", dependencies: ["Digests"], swiftSettings: pure),
@@ -157,6 +158,7 @@ let package = Package(
         .testTarget(
             name: "NodeCoreTests", dependencies: ["NodeCore", "FailoverCore", "RaftCore", "ClusterModel"],
             swiftSettings: quick),
+        .testTarget(name: "DataCoreTests", dependencies: ["DataCore", "RaftCore"], swiftSettings: quick),
         .testTarget(
             name: "RaftIOTests", dependencies: ["RaftIO", "RaftCore", "ClusterModel", "CLinux", "LinKV", "Waiting"],
             swiftSettings: quick),

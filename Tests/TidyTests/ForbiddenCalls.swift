@@ -1,6 +1,6 @@
 /// A pattern nobody writes here, and what to write instead.
 struct ForbiddenCall: Sendable {
-    enum Place: Sendable { case everywhere, sources, tests, pureTargets }
+    enum Place: Sendable { case everywhere, sources, tests, pureTargets, postgresControl }
 
     let name: String
     /// Looked for in code without comments and texts.
@@ -13,6 +13,7 @@ struct ForbiddenCall: Sendable {
         case .everywhere: true
         case .sources: !file.isTest
         case .tests: file.isTest
+        case .postgresControl: file.target == "PostgresControl"
         case .pureTargets: file.target.flatMap { LayerTable.layers[$0] }.map { $0.level <= 2 } ?? false
         }
     }
@@ -39,6 +40,8 @@ struct ForbiddenCall: Sendable {
             name: "unseeded randomness", pattern: #"SystemRandomNumberGenerator|\.random\((?!.*using:)"#,
             place: .pureTargets, instead: "randomness handed in as input, or the seeded generator in the value"),
         ForbiddenCall(
+            name: "recursive deletion", pattern: #"\bremoveItem\("#, place: .postgresControl, instead: "`TreeDeleter`"),
+        ForbiddenCall(
             name: "Task.sleep in tests", pattern: #"\bTask\.sleep\b"#, place: .tests,
             instead: "a wait for a condition with a deadline"),
     ]
@@ -53,6 +56,9 @@ enum Exceptions {
     }
 
     static let list: [Entry] = [
+        Entry(
+            rule: "recursive deletion", path: "Sources/PostgresControl/Files/TreeDeleter.swift",
+            reason: "the one place that deletes, after proving ownership (decision 0049)"),
         Entry(
             rule: "unseeded randomness", path: "Sources/Secrecy/CertificateAuthority.swift",
             reason: "the serial number of a certificate must be one that nobody can guess"),

@@ -17,6 +17,8 @@ enum LayerTable {
         "RaftCore": Layer(level: 0, modules: []),
         "FailoverCore": Layer(level: 1, modules: ["ClusterModel", "Digests"]),
         "NodeCore": Layer(level: 1, modules: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"]),
+        // Decision 0049: what may be deleted, and what survives a clone.
+        "DataCore": Layer(level: 1, modules: []),
         // Decision 0033: what this program was built from.
         "Operations": Layer(level: 2, modules: ["ClusterModel", "CEmbedded"]),
         "Runbooks": Layer(level: 2, modules: ["ClusterModel", "Operations", "Digests"]),
@@ -28,7 +30,7 @@ enum LayerTable {
             modules: nio.union([
                 "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux", "NIOFoundationEssentialsCompat",
             ])),
-        "PostgresControl": Layer(level: 3, modules: ["ClusterModel", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
+        "PostgresControl": Layer(level: 3, modules: ["ClusterModel", "DataCore", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
         // Decision 0002: GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
         "ProxyServer": Layer(level: 3, modules: nio.union(["ClusterModel"])),

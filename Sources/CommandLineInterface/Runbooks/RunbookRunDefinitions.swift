@@ -93,12 +93,12 @@ extension OperationDefinition {
 
     package static let runbookRollback = OperationDefinition.local(
         "runbook.rollback", "undo the finished steps of a run, the last one first",
-        parameters: [runID, report, runbookDirectory], examples: ["pgbastion runbook rollback 20260217T020000Z-switchover-1a2b"],
+        parameters: [runID, yes, report, runbookDirectory], examples: ["pgbastion runbook rollback 20260217T020000Z-switchover-1a2b"],
         errorCodes: [.incomplete, .failed, .notFound, .locked], isConnected: true)
 
     package static let runbookAbort = OperationDefinition.local(
         "runbook.abort", "end a run; the steps under `always` still run",
-        parameters: [runID, report, runbookDirectory], examples: ["pgbastion runbook abort 20260217T020000Z-switchover-1a2b"],
+        parameters: [runID, yes, report, runbookDirectory], examples: ["pgbastion runbook abort 20260217T020000Z-switchover-1a2b"],
         errorCodes: [.incomplete, .failed, .notFound, .locked], isConnected: true)
 
     package static let runbookStatus = OperationDefinition.local(

@@ -31,7 +31,8 @@ package enum NodeReinitOperation: CatalogueOperation {
         name: "node.reinit", summary: "replace a node's PostgreSQL data by a rewind or a clone",
         discussion: """
             A clone is made beside the old data directory, which then stays as <data_dir>.quarantine-TIME until the new one streams,
-            and for the time of --keep-old; it goes earlier when less than 10 % of the disk is free. A rewind works in place.
+            and for the time of --keep-old. Without that option it goes earlier when less than 10 % of the disk is free. The node keeps
+            its own configuration and key files. A rewind works in place.
             """,
         parameters: [
             ParameterDefinition(

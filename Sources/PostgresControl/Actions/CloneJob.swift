@@ -22,8 +22,8 @@ struct CloneJob: Sendable {
         Disk(place: place, copy: place.aside("clone-" + id), sourcePath: sourcePath)
     }
 
-    func removeCopy() throws(BastionError) {
-        for path in [target] + disks.map(\.copy) { try DurableFiles.removeTree(path) }
+    func deleteCopy(with deleter: TreeDeleter) throws(BastionError) {
+        for path in [target] + disks.map(\.copy) { try deleter.delete(generated: path, reason: "the copy of a failed clone") }
     }
 }
 

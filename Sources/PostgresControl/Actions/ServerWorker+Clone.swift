@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 extension ServerWorker {
     /// AG16: a copy in a new directory, by the first of `postgresql.clone.methods` that delivers one; the old one goes to quarantine before
@@ -9,7 +10,9 @@ extension ServerWorker {
         let place = DataPlace(input.dataDirectory)
         try place.requireRights()
         try removeOldAttempts(place)
-        let methods = methods(after: try JobMarker.read(input.markerFile))
+        let former: JobMarker? = try JobMarker.read(input.markerFile)
+        let methods = methods(after: former)
+        if former?.isComplete != false { try LocalFiles(input).deleteSaved() }
         let identity = DataIdentity.drawn()
         var marker = JobMarker(kind: .clone, id: identity.id.short, isComplete: false)
         try marker.write(input.markerFile)
@@ -21,8 +24,10 @@ extension ServerWorker {
         if source.isOutside { try await prepareOutside(source, slot) }
         job.disks = try await disks(for: job, place)
         let method = try await copy(job, place, methods, reporter)
+        try await keepLocalFiles(inCopy: job.target, reporter: reporter)
         try await makeStandby(of: job.target)
         try replaceDataDirectory(with: job, place, keepingOld: keepOldSeconds)
+        try LocalFiles(input).deleteSaved()
         try DurableFiles.remove(input.recoveredPointFile)
         marker.isComplete = true
         marker.method = method.isBaseBackup ? nil : method.name
@@ -53,7 +58,7 @@ extension ServerWorker {
         do {
             return try await make(job, method, watcher, reporter)
         } catch {
-            try job.removeCopy()
+            try job.deleteCopy(with: TreeDeleter(input))
             // Only in place: what is replaced anyway is kept while there is room for both.
             guard let needed = watcher.shortage, place.isFixed else { throw error }
             guard job.mayDeleteOldData else {
@@ -61,13 +66,14 @@ extension ServerWorker {
                     error.code, error.message, detail: error.detail,
                     hint: "enlarge the disk, or delete the old data first with `pgbastion node reinit \(input.nodeName) --keep-old 0`")
             }
-            guard try place.makeRoom(needed) else { throw error }
+            if DataDirectory.state(place.path) == .present { try LocalFiles(input).saveOnce() }
+            guard try Quarantine(input).deleteToFit(neededBytes: needed) else { throw error }
             reporter.gaveUp(method.name, BastionError(error.code, "deleted old data in \"\(place.path)\" to make room (--keep-old 0)"))
         }
         do {
             try await make(job, method, CloneWatcher(job, reporter: reporter), reporter)
         } catch {
-            try job.removeCopy()
+            try job.deleteCopy(with: TreeDeleter(input))
             throw error
         }
     }
@@ -126,7 +132,7 @@ extension ServerWorker {
     private func knownPlaces(_ place: DataPlace) throws(BastionError) -> [OutsidePlace] {
         let present = try OutsidePlace.all(of: place.path)
         guard DataDirectory.state(place.path) != .present, let old = try place.quarantined().last else { return present }
-        try vacateDisks(of: old)
+        try Quarantine(input).vacateDisks(of: old)
         return try present + OutsidePlace.all(of: old).filter { known in !present.contains { $0.name == known.name } }
     }
 
@@ -156,6 +162,22 @@ extension ServerWorker {
         }
     }
 
+    /// D47. A configuration that PostgreSQL rejects may be the reason for the clone, so the source's is used then.
+    private func keepLocalFiles(inCopy target: String, reporter: JobReporter) async throws(BastionError) {
+        let files: LocalFiles = LocalFiles(input)
+        if DataDirectory.state(input.dataDirectory) == .present { try files.saveOnce() }
+        guard try files.areSaved(forCopy: target) else { return }
+        try createSettingsFile()
+        let layout = ConfigurationLayout(input, major: DataDirectory.version(target)?.major ?? 0, copy: target)
+        let configFile: String = layout.moved(from: target, to: input.savedConfiguration).configFile
+        let check = try await programs.run(
+            "postgres", ["-C", "port", "-D", input.savedConfiguration, "-c", "config_file=\(configFile)"], within: .seconds(10))
+        guard check.succeeded else {
+            return reporter.gaveUp("local configuration", check.error("PostgreSQL rejects it, so the source's files are used"))
+        }
+        try files.restore(intoCopy: target)
+    }
+
     /// Slots are not part of a base backup; our files and `standby.signal` are put in before the directory gets its name.
     private func makeStandby(of target: String) async throws(BastionError) {
         let major = DataDirectory.version(target)?.major ?? 0
@@ -164,6 +186,7 @@ extension ServerWorker {
         try leaveToItsArchiver(target + "/pg_wal")
         // The copy brings its own configuration: what an earlier one said does not count any more.
         if layout.configFile.hasPrefix(target + "/") { try DurableFiles.remove(input.adoptedFile) }
+        LocalFiles(input).restrictKey(inCopy: target, configFile: layout.configFile)
         try await learnStopped(layout, dataDirectory: target)
         let hasRules = DurableFiles.exists(layout.hbaFile)
         try configuration(layout).apply()
@@ -182,21 +205,18 @@ extension ServerWorker {
     private func replaceDataDirectory(
         with job: CloneJob, _ place: DataPlace, keepingOld seconds: UInt64?
     ) throws(BastionError) {
-        if DataDirectory.state(place.path) == .present {
-            let old = try moveToQuarantine()
-            if let seconds { try QuarantineKeeper.note(old, keepSeconds: seconds) }
-        }
+        if DataDirectory.state(place.path) == .present { try Quarantine(input).admitDataDirectory(keepSeconds: seconds) }
         for disk in job.disks where DurableFiles.exists(disk.copy) { try disk.place.settle(disk.copy, of: job.target) }
         try place.settle(job.target)
     }
 
     /// What an interrupted clone of ours left; it never held the node's data.
     func removeOldAttempts(_ place: DataPlace) throws(BastionError) {
-        for path in try place.unfinishedCopies() { try DurableFiles.removeTree(path) }
+        var paths: [String] = try place.unfinishedCopies()
         for disk in try knownPlaces(place) {
-            for name in try DurableFiles.list(disk.path) ?? [] where name.hasPrefix(DataPlace.inner + "clone-") {
-                try DurableFiles.removeTree(disk.path + "/" + name)
-            }
+            let names: [String] = (try DurableFiles.list(disk.path) ?? []).filter { $0.hasPrefix(DataPlace.inner + "clone-") }
+            paths += names.compactMap { OwnedPath(generated: disk.path + "/" + $0)?.path }
         }
+        for path in paths { try TreeDeleter(input).delete(generated: path, reason: "the copy of an interrupted clone") }
     }
 }

@@ -72,7 +72,7 @@ extension ServerWorker {
         guard disk.sourcePath != nil else { return try tool.moveWAL(to: disk.copy) }
         guard let place = DurableFiles.linkTarget(tool.directory + "/" + disk.place.name) else {
             // Made after the backup: replay makes it.
-            return try DurableFiles.removeTree(disk.copy)
+            return try TreeDeleter(input).delete(generated: disk.copy, reason: "the backup does not have this tablespace")
         }
         guard place == DurableFiles.resolved(disk.copy) else {
             throw BastionError(

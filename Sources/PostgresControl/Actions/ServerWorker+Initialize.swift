@@ -49,10 +49,13 @@ extension ServerWorker {
     }
 
     func includeOwnSettings(_ layout: ConfigurationLayout) throws(BastionError) {
-        if !DurableFiles.exists(input.settingsFile) {
-            try DurableFiles.write("# not set up yet\n", to: input.settingsFile)
-        }
+        try createSettingsFile()
         try configuration(layout).apply()
+    }
+
+    /// PostgreSQL rejects a configuration whose included file is missing.
+    func createSettingsFile() throws(BastionError) {
+        if !DurableFiles.exists(input.settingsFile) { try DurableFiles.write("# not set up yet\n", to: input.settingsFile) }
     }
 
     /// initdb admits clients of this machine only, but they come through the proxies of other nodes. Only a cluster that we

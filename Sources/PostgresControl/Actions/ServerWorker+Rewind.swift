@@ -14,7 +14,14 @@ extension ServerWorker {
             throw BastionError(
                 .preconditionFailed, "cannot rewind: the directory has a backup_label", hint: "clone instead")
         }
+        if let retained = try Quarantine(input).retainedWithinDataDirectory() {
+            throw BastionError(
+                .preconditionFailed, "cannot rewind: pg_rewind would delete \"\(retained)\" within its --keep-old period",
+                hint: "clone instead")
+        }
         let layout = try layout()
+        let localFiles: LocalFiles = LocalFiles(input)
+        if try JobMarker.read(input.markerFile)?.isComplete != false { try localFiles.deleteSaved() }
         let identity = DataIdentity.drawn()
         var marker = JobMarker(kind: .rewind, id: identity.id.short, isComplete: false)
         try marker.write(input.markerFile)
@@ -22,12 +29,12 @@ extension ServerWorker {
         try store.writePassfiles(forReceiver: false)
         try await archiveReadySegments(reporter)
         try await exportLostWAL(source)
-        try saveConfiguration()
+        try localFiles.saveOnce()
         // Single-user recovery of an unclean directory refuses to run with this file.
         try DurableFiles.remove(input.standbySignal)
         try await recover(reporter)
         try await runRewind(source, layout, version, reporter)
-        try restoreConfiguration()
+        try localFiles.restoreAfterRewind()
         try removeCopiedSlots()
         try configuration(layout).apply()
         try DurableFiles.write("", to: input.standbySignal)
@@ -35,6 +42,7 @@ extension ServerWorker {
         try rebindIdentity(identity)
         marker.isComplete = true
         try marker.write(input.markerFile)
+        try localFiles.deleteSaved()
     }
 
     /// `pg_rewind` would recover an unclean directory itself, but with the configuration files alone: without what our command line
@@ -79,38 +87,10 @@ extension ServerWorker {
         return result.value
     }
 
-    // MARK: - Local files (D47)
-
-    private func saveConfiguration() throws(BastionError) {
-        try DurableFiles.removeTree(input.savedConfiguration)
-        try DurableFiles.makeDirectory(input.savedConfiguration)
-        for name in try localFiles() {
-            try DurableFiles.copy(input.dataDirectory + "/" + name, to: input.savedConfiguration + "/" + name)
-        }
-        try DurableFiles.flushDirectory(input.savedConfiguration)
-    }
-
-    private func restoreConfiguration() throws(BastionError) {
-        let saved = try DurableFiles.list(input.savedConfiguration) ?? []
-        // Files that only the source has came along with the rewind.
-        for name in try localFiles() where !saved.contains(name) {
-            try DurableFiles.remove(input.dataDirectory + "/" + name)
-        }
-        for name in saved {
-            try DurableFiles.copy(input.savedConfiguration + "/" + name, to: input.dataDirectory + "/" + name)
-        }
-    }
-
-    private func localFiles() throws(BastionError) -> [String] {
-        let endings = [".conf", ".crt", ".key", ".pem", ".crl"]
-        return (try DurableFiles.list(input.dataDirectory) ?? []).filter { name in
-            endings.contains { name.hasSuffix($0) }
-        }
-    }
-
     private func removeCopiedSlots() throws(BastionError) {
-        let directory = input.dataDirectory + "/pg_replslot"
-        for name in try DurableFiles.list(directory) ?? [] { try DurableFiles.removeTree(directory + "/" + name) }
+        for name in try DurableFiles.list(input.dataDirectory + "/pg_replslot") ?? [] {
+            try TreeDeleter(input).delete(slot: name, dataDirectory: input.dataDirectory, reason: "a slot from before the rewind")
+        }
     }
 
     /// The directory stayed the same, only its contents are new: the new id is bound to it.

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Glibc
 
 /// Where the data directory really lies, and whether it can be replaced by renaming another one.
@@ -9,10 +10,8 @@ struct DataPlace: Sendable {
     let path: String
     let isFixed: Bool
 
-    /// Names in a fixed directory begin with it. Base backups pass over them.
-    ///
-    /// - Source: PostgreSQL source, `basebackup.c`, `sendDir`, and `PG_TEMP_FILE_PREFIX`.
-    static let inner = "pgsql_tmp.pgbastion-"
+    /// Names in a fixed directory begin with it.
+    static let inner: String = OwnedPath.innerPrefix
     /// A new server's directory that is complete; only a fixed place has one, and only for a moment.
     static let madeName = inner + "made"
     /// A new data directory while it is built; no operator would choose this name.
@@ -96,26 +95,6 @@ struct DataPlace: Sendable {
         try DurableFiles.moveContents(of: path, to: target) { !DataPlace.isNothing($0) && !MountPoints.isPoint(path + "/" + $0) }
     }
 
-    /// A fixed place has one disk for the old and the new data. Removes older data directories, then what is to be replaced.
-    ///
-    /// - Returns: false when all that would not be enough; then nothing was removed.
-    func makeRoom(_ needed: UInt64) throws(BastionError) -> Bool {
-        let names = try DurableFiles.list(path) ?? []
-        let old = names.filter { $0.hasPrefix(DataPlace.inner + "quarantine-") }
-        let present = names.filter { !DataPlace.isNothing($0) && !MountPoints.isPoint(path + "/" + $0) }
-        let candidates = (old + present).map { path + "/" + $0 }
-        let used = candidates.reduce(0) { $0 + DurableFiles.usedBytes($1) }
-        guard let free = DurableFiles.freeBytes(at: path), free + used >= needed else { return false }
-        for candidate in candidates.prefix(old.count) where DurableFiles.freeBytes(at: path) ?? 0 < needed {
-            try DurableFiles.removeTree(candidate)
-        }
-        // Half a data directory is worth nothing.
-        if DurableFiles.freeBytes(at: path) ?? 0 < needed {
-            for candidate in candidates.suffix(present.count) { try DurableFiles.removeTree(candidate) }
-        }
-        return true
-    }
-
     /// Names that do not make a directory a data directory: of the file system, hidden ones, and our own.
     static func isNothing(_ name: String) -> Bool { name == "lost+found" || name.hasPrefix(".") || name.hasPrefix(inner) }
 }
@@ -126,7 +105,7 @@ enum MountPoints {
     /// The directory itself, and those below it.
     static func all(within path: String) -> [String] { all().filter { $0 == path || $0.hasPrefix(path + "/") } }
 
-    private static func all() -> [String] {
+    static func all() -> [String] {
         do {
             return read(try DurableFiles.read("/proc/self/mountinfo") ?? "")
         } catch {

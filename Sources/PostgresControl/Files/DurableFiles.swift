@@ -240,12 +240,13 @@ enum DurableFiles {
     }
 
     static func copy(_ from: String, to target: String) throws(BastionError) {
+        guard unlink(target) == 0 || errno == ENOENT else { throw failure("could not replace", target) }
         do {
-            if exists(target) { try FileManager.default.removeItem(atPath: target) }
             try FileManager.default.copyItem(atPath: from, toPath: target)
         } catch {
             throw BastionError(.io, "could not copy \"\(from)\"", detail: "\(error)")
         }
+        guard readLink(target) == nil else { return }
         // A key of root may be read by its group; PostgreSQL refuses one of its own user that others may read.
         var status = stat()
         if stat(from, &status) == 0, status.st_uid != geteuid() { chmod(target, status.st_mode & 0o700) }

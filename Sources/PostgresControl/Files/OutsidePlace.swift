@@ -45,9 +45,11 @@ struct OutsidePlace: Sendable, Hashable {
     /// A complete copy, made by `aside`, takes its place; the new data directory `owner` leads to it.
     func settle(_ copy: String, of owner: String) throws(BastionError) {
         let major = DataDirectory.version(owner)?.major ?? 0
-        // Nothing of a data directory is left here: this is from a copy that was interrupted at this point.
-        for name in try DurableFiles.list(path) ?? [] where isContent(name, prefix: "PG_\(major)_") {
-            try DurableFiles.removeTree(path + "/" + name)
+        // Files that are still here are from an interrupted copy, or belong to a data directory that the operator moved away.
+        if try (DurableFiles.list(path) ?? []).contains(where: { isContent($0, prefix: "PG_\(major)_") }) {
+            let displaced: String = DurableFiles.unused(aside("displaced"))
+            try DurableFiles.makeDirectory(displaced)
+            try DurableFiles.moveContents(of: path, to: displaced) { isContent($0, prefix: "PG_\(major)_") }
         }
         try DurableFiles.moveContents(of: copy, to: path)
         guard rmdir(copy) == 0 else { throw DurableFiles.failure("could not remove", copy) }
@@ -58,12 +60,5 @@ struct OutsidePlace: Sendable, Hashable {
     /// Servers of several versions may share the place of a tablespace.
     private func isContent(_ name: String, prefix: String) -> Bool {
         !DataPlace.isNothing(name) && (self.name == "pg_wal" || name.hasPrefix(prefix))
-    }
-
-    /// Removes what `vacate` left here for data directories that are gone since.
-    func prune(keeping names: Set<String>) throws(BastionError) {
-        for name in try DurableFiles.list(path) ?? [] where name.hasPrefix(DataPlace.inner + "quarantine-") {
-            if !names.contains(String(name.dropFirst(DataPlace.inner.count))) { try DurableFiles.removeTree(path + "/" + name) }
-        }
     }
 }

@@ -32,10 +32,10 @@ struct ArchiveRecovery: Sendable {
         let work = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         do {
             let result = try await recover(with: try await makeServer(in: work))
-            try DurableFiles.removeTree(work)
+            try TreeDeleter(input).delete(generated: work, reason: "the temporary files of an archive recovery")
             return result
         } catch {
-            try DurableFiles.removeTree(work)
+            try TreeDeleter(input).delete(generated: work, reason: "the temporary files of an archive recovery")
             throw error
         }
     }

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Glibc
 
 /// Runs the program of a `CopyMethod`, and validates the data directory that it delivers.
@@ -11,6 +12,7 @@ struct CopyTool: Sendable {
     private let program: String
     private let runner: ProgramRunner
     private let postgres: ProgramRunner
+    private let deleter: TreeDeleter
 
     /// Fails if the program is not installed.
     ///
@@ -33,6 +35,7 @@ struct CopyTool: Sendable {
         self.method = method
         self.directory = directory
         self.version = version
+        deleter = TreeDeleter(input)
         values = input.placeholders(method, directory)
         program = DurableFiles.name(of: path)
         runner = ProgramRunner(binDirectory: DurableFiles.parent(of: path), environment: environment)
@@ -151,8 +154,9 @@ struct CopyTool: Sendable {
         for name in ["postmaster.pid", "postmaster.opts", "recovery.signal", "standby.signal", "recovery.conf"] {
             try DurableFiles.remove(directory + "/" + name)
         }
-        let slots = directory + "/pg_replslot"
-        for name in try DurableFiles.list(slots) ?? [] { try DurableFiles.removeTree(slots + "/" + name) }
+        for name in try DurableFiles.list(directory + "/pg_replslot") ?? [] {
+            try deleter.delete(slot: name, dataDirectory: directory, reason: "a slot of the backup's source")
+        }
         guard chmod(directory, 0o700) == 0 else { throw DurableFiles.failure("could not close to others", directory) }
     }
 
@@ -170,7 +174,7 @@ struct CopyTool: Sendable {
         guard DurableFiles.linkTarget(wal) != DurableFiles.resolved(target) else { return }
         try DurableFiles.makeDirectory(target)
         for name in try DurableFiles.list(wal) ?? [] { try DurableFiles.copy(wal + "/" + name, to: target + "/" + name) }
-        try DurableFiles.removeTree(wal)
+        try deleter.delete(OwnedPath(walOfCopy: directory), reason: "the WAL was copied to \"\(target)\"")
         try DurableFiles.link(wal, to: target)
     }
 

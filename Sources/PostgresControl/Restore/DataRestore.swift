@@ -26,10 +26,9 @@ package struct DataRestore: Sendable {
     package static func moveAside(_ input: PostgresSettingsInput, user: String) async throws(BastionError) -> String {
         let wasRoot = try switchUser(to: user, owning: [])
         defer { if wasRoot { pgb_resume_root() } }
-        let worker = PostgresServer(input).worker
-        try await worker.requireStopped()
+        try await PostgresServer(input).worker.requireStopped()
         try DurableFiles.remove(input.recoveredPointFile)
-        return try await worker.moveToQuarantine()
+        return try Quarantine(input).admitDataDirectory()
     }
 
     /// Fills the missing or empty data directory and leaves it shut down. After a failure it is as empty as before.
@@ -97,7 +96,7 @@ package struct DataRestore: Sendable {
             return point
         } catch {
             try staged.delete()
-            for place in places { try DurableFiles.removeTree(place.aside("init")) }
+            for place in places { try deleteStagedTablespace(in: place) }
             throw error
         }
     }
@@ -136,7 +135,7 @@ package struct DataRestore: Sendable {
         let place = OutsidePlace(name: "pg_tblspc/\(space.oid)", path: space.destination)
         do {
             try DurableFiles.makeDirectory(place.path)
-            try DurableFiles.removeTree(place.aside("init"))
+            try deleteStagedTablespace(in: place)
             try tool.map(oid: "\(space.oid)", name: space.name, to: place.aside("init"))
         } catch {
             throw BastionError(
@@ -146,11 +145,15 @@ package struct DataRestore: Sendable {
         return place
     }
 
+    private func deleteStagedTablespace(in place: OutsidePlace) throws(BastionError) {
+        try TreeDeleter(input).delete(generated: place.aside("init"), reason: "a staged tablespace that is not used")
+    }
+
     /// Data that are already in the location stay untouched; the restored tablespace then gets a subdirectory.
     private func settle(_ place: OutsidePlace, tool: CopyTool, reporter: JobReporter) throws(BastionError) {
         let (copy, link) = (place.aside("init"), tool.directory + "/" + place.name)
         // Dropped during replay.
-        guard DurableFiles.linkTarget(link) == DurableFiles.resolved(copy) else { return try DurableFiles.removeTree(copy) }
+        guard DurableFiles.linkTarget(link) == DurableFiles.resolved(copy) else { return try deleteStagedTablespace(in: place) }
         guard try tool.isOccupied(place.path) else { return try place.settle(copy, of: tool.directory) }
         let location = DurableFiles.unused(place.path + "/restored-" + input.timestamp())
         try DurableFiles.move(copy, to: location)

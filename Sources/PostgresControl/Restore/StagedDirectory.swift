@@ -6,6 +6,7 @@ struct StagedDirectory: Sendable {
     private let place: DataPlace
     private let walDisk: OutsidePlace?
     private let dataIDFile: String
+    private let deleter: TreeDeleter
 
     /// Where the WAL is staged if it has a disk of its own.
     var walDirectory: String? { walDisk?.aside("init") }
@@ -21,6 +22,7 @@ struct StagedDirectory: Sendable {
         path = place.aside(DataPlace.stagingName)
         walDisk = try OutsidePlace.all(of: place.path).first
         dataIDFile = input.dataIDFile
+        deleter = TreeDeleter(input)
         try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         try delete()
         try DurableFiles.makeDirectory(DurableFiles.parent(of: path), mode: 0o755)
@@ -30,8 +32,7 @@ struct StagedDirectory: Sendable {
     }
 
     func delete() throws(BastionError) {
-        try DurableFiles.removeTree(path)
-        if let walDirectory { try DurableFiles.removeTree(walDirectory) }
+        for staged in [path, walDirectory].compactMap({ $0 }) { try deleter.delete(generated: staged, reason: "an unfinished data directory") }
     }
 
     func putInPlace() throws(BastionError) {

@@ -31,12 +31,13 @@ enum OperatorSettings {
         do { text = try DurableFiles.read(file) ?? "" } catch { return [] }
         return text.split(separator: "\n").flatMap { line -> [Entry] in
             guard !line.hasSuffix(LocalConfiguration.includeMark), let (name, value) = pair(line) else { return [] }
+            let own: [Entry] = names.contains(name) ? [Entry(name: name, value: value, file: file)] : []
             switch name {
-            case "include", "include_if_exists": return entries(of: names, in: path(value, beside: file), depth: depth - 1)
+            case "include", "include_if_exists": return own + entries(of: names, in: path(value, beside: file), depth: depth - 1)
             case "include_dir":
                 let folder = path(value, beside: file)
-                return files(in: folder).flatMap { entries(of: names, in: "\(folder)/\($0)", depth: depth - 1) }
-            default: return names.contains(name) ? [Entry(name: name, value: value, file: file)] : []
+                return own + files(in: folder).flatMap { entries(of: names, in: "\(folder)/\($0)", depth: depth - 1) }
+            default: return own
             }
         }
     }

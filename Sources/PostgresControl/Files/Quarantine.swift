@@ -1,0 +1,119 @@
+import ClusterModel
+import DataCore
+import Glibc
+
+/// D49: the replaced data directories of one node, with their WAL and tablespaces on other disks. `OldDataPolicy` decides what goes.
+struct Quarantine: Sendable {
+    private let input: PostgresSettingsInput
+    private let deleter: TreeDeleter
+    private static let keepFile: String = "pgbastion.keep-until"
+
+    init(_ input: PostgresSettingsInput) {
+        self.input = input
+        deleter = TreeDeleter(input)
+    }
+
+    private var place: DataPlace { DataPlace(input.dataDirectory) }
+    private var policy: OldDataPolicy { OldDataPolicy(now: Int64(time(nil))) }
+
+    /// Moves the data directory aside, and returns its new path.
+    ///
+    /// - Parameter keepSeconds: `node reinit --keep-old`; nil for the default retention.
+    @discardableResult
+    func admitDataDirectory(keepSeconds: UInt64? = nil) throws(BastionError) -> String {
+        let place: DataPlace = place
+        try place.requireRights()
+        let target: String = DurableFiles.unused(place.aside("quarantine-" + input.timestamp()))
+        let mounted: [OutsidePlace] = try OutsidePlace.all(of: place.path).filter(\.isMounted)
+        try place.vacate(to: target)
+        if let keepSeconds {
+            let (until, overflows): (Int64, Bool) = Int64(time(nil)).addingReportingOverflow(Int64(clamping: keepSeconds))
+            try DurableFiles.write("\(overflows ? Int64.max : until)\n", to: target + "/" + Quarantine.keepFile)
+        }
+        for disk in mounted { try disk.vacate(DataPlace.label(of: target), of: target) }
+        try vacateDisks(of: target)
+        return target
+    }
+
+    /// Moves aside what a quarantined directory has on other disks, so that they are free for its successor.
+    func vacateDisks(of old: String) throws(BastionError) {
+        for disk in try OutsidePlace.all(of: old) where DurableFiles.linkTarget(old + "/" + disk.name) == disk.path {
+            try disk.vacate(DataPlace.label(of: old), of: old)
+        }
+    }
+
+    /// Deletes nothing while there is no data directory, or before the new one has been seen streaming.
+    ///
+    /// - Returns: The deleted directories, oldest first.
+    func deleteExpired(defaultRetentionDays days: Int, minimumFreePercent: UInt64) throws(BastionError) -> [String] {
+        guard DataDirectory.state(input.dataDirectory) == .present, try JobMarker.read(input.markerFile) == nil else { return [] }
+        var deleted: [String] = []
+        for data in try entries() {
+            let disks: [String] = [DurableFiles.parent(of: data.path)] + (try parts(of: data.path))
+            let isDiskLow: Bool = disks.contains { Quarantine.isLow(disk: $0, minimumFreePercent: minimumFreePercent) }
+            guard let reason = policy.deletionReason(for: data, defaultRetentionDays: days, isDiskLow: isDiskLow) else { continue }
+            try delete(path: data.path, reason: "old data: " + reason)
+            deleted.append(data.path)
+        }
+        return deleted
+    }
+
+    /// For `--keep-old 0`, where the old and the new data share one disk.
+    ///
+    /// - Returns: false if even deleting the current data would not be enough; then nothing was deleted.
+    func deleteToFit(neededBytes: UInt64) throws(BastionError) -> Bool {
+        let root: String = place.path
+        let current: [String] = (try DurableFiles.list(root) ?? []).filter { !DataPlace.isNothing($0) }.map { root + "/" + $0 }
+        let currentBytes: UInt64 = current.filter { !MountPoints.isPoint($0) }.reduce(0) { $0 + DurableFiles.usedBytes($1) }
+        let old: [(data: OldData, bytes: UInt64)] = try entries().map { ($0, DurableFiles.usedBytes($0.path)) }
+        guard let free = DurableFiles.freeBytes(at: root),
+            let plan = policy.roomPlan(neededBytes: neededBytes, freeBytes: free, old: old, currentBytes: currentBytes)
+        else { return false }
+        let reason: String = "old data: --keep-old 0, and the disk has no room for both copies"
+        for data in plan.deletes { try delete(path: data.path, reason: reason) }
+        // Moved aside first, so that an interruption leaves no half data directory.
+        if plan.deletesCurrentData { try delete(path: try admitDataDirectory(keepSeconds: 0), reason: reason) }
+        return true
+    }
+
+    /// A directory within its `--keep-old` period that lies, at least partly, where `pg_rewind` deletes unknown files.
+    func retainedWithinDataDirectory() throws(BastionError) -> String? {
+        for data in try entries() where policy.isRetained(data) {
+            let parts: [String] = try parts(of: data.path)
+            if place.isFixed || !parts.isEmpty { return data.path }
+        }
+        return nil
+    }
+
+    private func entries() throws(BastionError) -> [OldData] {
+        try place.quarantined().map { (path: String) throws(BastionError) -> OldData in
+            var status: stat = stat()
+            // The change time is that of the rename.
+            let replacedAt: Int = lstat(path, &status) == 0 ? status.st_ctim.tv_sec : time(nil)
+            let until: String = try DurableFiles.read(path + "/" + Quarantine.keepFile) ?? ""
+            return OldData(path: path, replacedAt: Int64(replacedAt), keepUntil: Int64(until.filter(\.isNumber)))
+        }
+    }
+
+    /// Its WAL and tablespaces on other disks. They go only together with it: an operator may have renamed it in order to keep it.
+    private func parts(of old: String) throws(BastionError) -> [String] {
+        let inUse: [OutsidePlace] = try OutsidePlace.all(of: place.path)
+        let own: [OutsidePlace] = try OutsidePlace.all(of: old)
+        let formerClones: [String] = own.map(\.path).filter { path in
+            ClonePlace.isMade(path) && OwnedPath(generated: path) != nil && !inUse.contains { $0.path == path }
+        }
+        let aside: [String] = Set((inUse + own).map { $0.aside(DataPlace.label(of: old)) }).sorted()
+        // Without a data directory nobody knows which of the former clones' directories is still needed.
+        return (aside + (DataDirectory.state(place.path) == .present ? formerClones : [])).filter(DurableFiles.exists)
+    }
+
+    private func delete(path: String, reason: String) throws(BastionError) {
+        for part in try parts(of: path) + [path] { try deleter.delete(generated: part, reason: reason) }
+    }
+
+    private static func isLow(disk path: String, minimumFreePercent percent: UInt64) -> Bool {
+        var status: statvfs = statvfs()
+        guard statvfs(path, &status) == 0 else { return false }
+        return UInt64(status.f_bavail) * 100 < UInt64(status.f_blocks) * percent
+    }
+}

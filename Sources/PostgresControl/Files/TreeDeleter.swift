@@ -1,0 +1,54 @@
+import CLinux
+import ClusterModel
+import DataCore
+import FoundationEssentials
+import Glibc
+
+/// The only code of this module that deletes directory trees. It records each deletion in `deletions.log` before it begins.
+struct TreeDeleter: Sendable {
+    private let logFile: String
+    /// Limit: beyond this size the log is renamed to `deletions.log.1`.
+    private static let maximumLogSize: Int = 1 << 20
+
+    init(_ input: PostgresSettingsInput) { logFile = input.ownDirectory + "/deletions.log" }
+
+    /// A missing path is not an error.
+    func delete(generated path: String, reason: String) throws(BastionError) {
+        guard DurableFiles.exists(path) else { return }
+        guard let owned = OwnedPath(generated: path) else { throw TreeDeleter.refusal(path: path, cause: "pgbastion did not create it") }
+        try delete(owned, reason: reason)
+    }
+
+    /// For a stopped server. Other entries of `pg_replslot` are left alone, as PostgreSQL does.
+    func delete(slot name: String, dataDirectory: String, reason: String) throws(BastionError) {
+        if let owned = OwnedPath(slot: name, dataDirectory: dataDirectory) { try delete(owned, reason: reason) }
+    }
+
+    func delete(_ owned: OwnedPath, reason: String) throws(BastionError) {
+        guard DurableFiles.exists(owned.path) else { return }
+        if let mountPoint = owned.mountPoint(among: MountPoints.all()) {
+            throw TreeDeleter.refusal(path: owned.path, cause: "a file system is mounted at \"\(mountPoint)\"")
+        }
+        let line: String = "\(WallClock.compactTimestamp()) \(owned.path): \(reason)".replacing("\n", with: "\\n") + "\n"
+        let isRecorded: Bool = append(line: line)
+        do { try FileManager.default.removeItem(atPath: owned.path) } catch {
+            throw BastionError(.io, "could not delete \"\(owned.path)\"", detail: "\(error)")
+        }
+        // A full disk must not prevent the deletion that frees it.
+        if !isRecorded { _ = append(line: line) }
+    }
+
+    private func append(line: String) -> Bool {
+        var status: stat = stat()
+        if stat(logFile, &status) == 0, status.st_size > TreeDeleter.maximumLogSize { rename(logFile, logFile + ".1") }
+        let file: Int32 = open(logFile, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
+        guard file >= 0 else { return false }
+        let bytes: [UInt8] = Array(line.utf8)
+        let isWritten: Bool = pgb_write_all(file, bytes, bytes.count) == 0
+        return pgb_close_durably(file) == 0 && isWritten
+    }
+
+    private static func refusal(path: String, cause: String) -> BastionError {
+        BastionError(.preconditionFailed, "refusing to delete \"\(path)\"", detail: cause, hint: "move or delete it yourself")
+    }
+}
