@@ -168,6 +168,7 @@ struct AgentMemory: Sendable {
             received = position
             receivedBallot = stoppingBallot
             applied = settings
+        case (.leaveGap, _): slots.gap?.didExtend()
         case (_, .carried(let copies)): slots.looked(copies, now: now)
         case (.applySettings(let settings), _), (.prepareStandby(let settings), _), (.prepareInPlaceStart(let settings), _),
             (.proveSynchronousWait(let settings), _):

@@ -69,14 +69,33 @@ extension NodeAgent {
 
     // MARK: The primary
 
-    /// Before the first change under this token: nobody stopped the old primary in order, so a consumer may have more than this node.
-    /// PostgreSQL sees to that itself for slots that it carries.
-    mutating func leaveGap(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> AgentStep? {
-        guard c.state.operation?.kind == .failover, c.guardStatus?.state == .primary, c.holdsLease, memory.slots.gapFor != primary.token,
-            server.slots.carried.contains(where: { $0.isFailover != true })
+    /// Before the first commit under this token: the old primary was not shut down, so a consumer may be ahead of this node.
+    /// nil: the promotion may be reported.
+    mutating func leaveGap(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> [AgentStep]? {
+        guard let operation = c.state.operation, operation.kind == .failover, c.guardStatus?.state == .primary, c.holdsLease,
+            !server.slots.carried.isEmpty
         else { return nil }
-        memory.slots.gapFor = primary.token
-        return .act(.leaveGap)
+        if memory.slots.gapFor != primary.token {
+            memory.slots.gapFor = primary.token
+            memory.slots.gap = plannedGap(after: operation, server: server, c)
+        }
+        guard var gap = memory.slots.gap else { return nil }
+        let step = gap.nextStep(flushed: server.flushLSN, now: c.now)
+        memory.slots.gap = step == .extend ? gap : nil
+        if step == .timedOut { memory.slots.consumers.recordIncomplete(gap: gap, now: c.now) }
+        guard step == .extend else { return nil }
+        return memory.retryAt == nil ? [.act(.leaveGap), .watchClosely] : [.watchClosely]
+    }
+
+    /// Consumers of failover slots wait for the candidates that stream from the primary. They need a gap only if this node may not have
+    /// been one of those.
+    private func plannedGap(after failover: OperationRecord, server: ServerFacts, _ c: AgentContext) -> WALGap? {
+        let certificates = c.state.certificates.filter { $0.operationID == failover.id }
+        let reported = ([failover.lsn] + certificates.map(\.lastKnownPrimaryLSN)).compactMap { $0 }.max()
+        let fork = server.history.last?.switchPoint ?? server.flushLSN ?? .zero
+        let wasAwaited = c.record?.tags.replicatefrom == nil && reported ?? fork <= fork
+        if wasAwaited, server.slots.carried.allSatisfy({ $0.isFailover == true }) { return nil }
+        return WALGap(fork: fork, reported: reported, now: c.now)
     }
 
     /// The target of the switchover gets its slots before the checkpoint that makes the stop short.

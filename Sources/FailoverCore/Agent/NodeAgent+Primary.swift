@@ -17,7 +17,7 @@ extension NodeAgent {
         }
         guard let server = c.server else { return [.watchClosely] }
         guard server.isInRecovery else {
-            if let step = leaveGap(primary, server, c) { return [step, .watchClosely] }
+            if let steps = leaveGap(primary, server, c) { return steps }
             return [reportPromotion(primary, server, c), .watchClosely].compactMap { $0 }
         }
         if server.timeline.next != primary.timeline, memory.reservedFor != primary.token {

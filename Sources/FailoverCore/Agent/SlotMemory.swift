@@ -25,8 +25,10 @@ struct SlotMemory: Sendable {
     var isCopied = false
     /// Copies that are not ready were removed for the promotion that goes on.
     var isSorted = false
-    /// The token under which this primary began behind a gap.
+    /// The token for which a WAL gap was planned, and that gap until it is complete.
     var gapFor: FencingToken?
+    var gap: WALGap?
+    var consumers = ConsumerWatch()
     /// The switchover that waits for slots, and since when.
     private var switchover: (id: String, since: ClockStamp)?
     /// What consumers had confirmed to a primary that was stopped for this node.
@@ -57,7 +59,9 @@ struct SlotMemory: Sendable {
         if isOwn {
             copies = nil
             observeStreams(server, c.now)
+            consumers.observe(primary: server, readAt: c.facts?.begunAt ?? c.now)
         } else {
+            consumers = ConsumerWatch()
             servingSince = nil
         }
     }

@@ -198,15 +198,6 @@ extension ServerWorker {
         }
     }
 
-    /// A consumer asks for what follows the last change that it has. What the old primary sent it a moment before its end may be
-    /// missing here, and new changes at the same positions would be skipped. So these come later: a whole segment is left out.
-    func leaveGap() async throws(BastionError) {
-        // The first switch may end a segment that was nearly full, and one without a record is not switched.
-        for _ in 0..<2 {
-            try await query("SELECT pg_logical_emit_message(false, 'pgbastion', ''); SELECT pg_switch_wal()", "leave a gap in WAL")
-        }
-    }
-
     // MARK: - Slots of the configuration
 
     /// Each one is tried, whatever becomes of the others.

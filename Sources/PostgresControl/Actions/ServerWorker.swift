@@ -91,7 +91,7 @@ actor ServerWorker {
         case .copySlots(let primary, let names): try await copySlots(names, from: primary)
         case .dropCopies(let names): try await dropCopies(names)
         case .advanceSlots(let positions): try await advanceSlots(positions)
-        case .leaveGap: try await leaveGap()
+        case .leaveGap: try await WALGapWriter(session: session).extendGap()
         case .keepSlots(let slots): try await keepSlots(slots)
         case .moveSlots(let positions): try await moveSlots(positions)
         case .stopReceiver(let settings): return .stoppedReceiving(try await stopReceiver(settings))

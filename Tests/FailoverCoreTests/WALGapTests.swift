@@ -1,0 +1,56 @@
+import ClusterModel
+import FailoverCore
+import Testing
+
+/// AG26: a logical consumer that was ahead of the replicas skips no commit of the new primary, or is reported.
+@Suite struct WALGapTests {
+    private let start: ClockStamp = stamp(0)
+
+    @Test func `the gap ends beyond the last reported position and a margin (AG26)`() {
+        #expect(WALGap(fork: LSN(16 << 20), reported: nil, now: start).target == LSN(144 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(1 << 20), now: start).target == LSN(144 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(96 << 20), now: start).target == LSN(224 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(516 << 20), now: start).target == LSN(1016 << 20))
+    }
+
+    @Test func `an incomplete gap ends at its time limit and is reported (AG26)`() {
+        var gap: WALGap = WALGap(fork: .zero, reported: nil, now: start)
+        gap.didExtend()
+        let steps: [WALGap.Step] = [5, 6].map { gap.nextStep(flushed: nil, now: start.advanced(by: .seconds($0))) }
+        #expect(steps == [.extend, .timedOut])
+        var watch: ConsumerWatch = ConsumerWatch()
+        watch.recordIncomplete(gap: gap, now: start)
+        #expect(watch.warning(now: start)?.hasPrefix("the failover advanced WAL to 0/2000000 instead of 0/8000000") == true)
+        #expect(watch.warning(now: start.advanced(by: .seconds(3600))) == nil)
+    }
+
+    @Test func `a failed step is repeated, and the promotion is reported only after the gap (AG26)`() {
+        let bench: AgentBench = AgentBench("b")
+        bench.assignedToB()
+        var promoted: ServerFacts = server(inRecovery: false, timeline: 3, lsn: 900)
+        promoted.slots = [SlotFacts(name: "cdc", isPhysical: false, isActive: false)]
+        bench.context.facts = facts("b", promoted)
+        bench.context.guardStatus = status("b", .primary, token: 2)
+        bench.turn(failing: true)
+        for _ in 0..<3 { bench.turn() }
+        #expect(bench.agent.report(bench.context, version: "1").promoted == nil)
+        for _ in 0..<8 { bench.turn() }
+        #expect(bench.jobs.filter { $0 == .leaveGap }.count == 5)
+    }
+
+    @Test(arguments: [(UInt64(1000), true), (UInt64(2000), false)])
+    func `a consumer is reported only if it is ahead of the next reading too (AG26)`(nextEnd: UInt64, isReported: Bool) {
+        var primary: ServerFacts = server(inRecovery: false, timeline: 3, lsn: 900)
+        primary.slots = [SlotFacts(name: "cdc", isPhysical: false, isActive: true)]
+        var consumer: StreamingReplica = StreamingReplica(applicationName: "orders", state: "streaming", syncState: "async")
+        consumer.flushLSN = LSN(2000)
+        primary.replicas = [consumer]
+        var watch: ConsumerWatch = ConsumerWatch()
+        for _ in 0..<2 { watch.observe(primary: primary, readAt: start) }
+        #expect(watch.warning(now: start) == nil)
+        primary.flushLSN = LSN(nextEnd)
+        let later: ClockStamp = start.advanced(by: .seconds(1))
+        watch.observe(primary: primary, readAt: later)
+        #expect((watch.warning(now: later) != nil) == isReported)
+    }
+}
