@@ -158,8 +158,12 @@ struct ReplicationTests {
                 try await replica.perform(.ensureSlots(keep: ["node_1"], drop: []))
                 let facts = await replica.adapter.facts().server
                 let kept = facts?.slots.first?.restartLSN ?? .zero
-                #expect(kept > .zero && kept <= facts?.replayedLSN ?? .zero)
-                try await replica.perform(.ensureSlots(keep: [], drop: ["node_1"]))
+                let replayed = try #require(facts?.replayedLSN)
+                #expect(kept > .zero && kept < replayed, "only the agent knows how far a slot may advance")
+                let consumed = LSN(replayed.rawValue - 8)
+                try await replica.perform(.moveSlots(["node_1": consumed, "archive": consumed]))
+                #expect(await replica.adapter.facts().server?.slots.map(\.restartLSN) == [consumed, consumed])
+                try await replica.perform(.ensureSlots(keep: [], drop: ["node_1", "archive"]))
                 #expect(await replica.adapter.facts().server?.slots.isEmpty == true)
             }
         }

@@ -97,7 +97,11 @@ extension NodeAgent {
         }
         if streams, memory.slots.copies != nil, memory.slots.isStopping(c.now) { return [.watchClosely] }
         if streams, restartsForSlots(primary, c) { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
-        if streams, memory.backgroundJob == nil, let step = slots(c) ?? carrySlots(primary, c) { return [step] }
+        if streams, memory.backgroundJob == nil,
+            let step = slots(c) ?? advanceReplicaSlots(following: primary.node, c) ?? carrySlots(primary, c)
+        {
+            return [step]
+        }
         return streams && !isAwaited(c) ? [] : [.watchClosely]
     }
 

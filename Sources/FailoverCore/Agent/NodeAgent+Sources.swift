@@ -43,6 +43,28 @@ extension NodeAgent {
         return .act(.moveSlots(positions))
     }
 
+    /// AG20, on a replica. Without a report of `source`, nothing is advanced.
+    ///
+    /// - Parameter source: The node whose slots the consumers use; nil: this node, in a standby cluster.
+    mutating func advanceReplicaSlots(following source: NodeName?, _ c: AgentContext) -> AgentStep? {
+        guard memory.slotsMovedAt.map({ c.now.since($0) >= .seconds(10) }) ?? true, let server = c.server,
+            let replayed = server.replayedLSN
+        else { return nil }
+        var originals: [SlotFacts] = []
+        if let source {
+            guard let reported = c.report(of: source)?.facts?.server else { return nil }
+            originals = reported.slots
+        }
+        let members = c.state.dataNodes.map(\.name.slotName)
+        let permanent = c.permanentSlots.filter { $0.consumer == nil && !members.contains($0.name) }.map(\.name)
+        let positions = PhysicalSlotPlan.positions(
+            members: members.filter { $0 != c.me.slotName }, permanent: c.state.isStandby ? [] : permanent, replica: server.slots,
+            replayed: replayed, primary: originals)
+        guard !positions.isEmpty else { return nil }
+        memory.slotsMovedAt = c.now
+        return .act(.moveSlots(positions))
+    }
+
     /// WAL is removed by whole files.
     private static let segment: UInt64 = 16 << 20
 }

@@ -49,7 +49,8 @@ extension NodeAgent {
         }
         if streams, c.facts?.unfinishedJob != nil, memory.backgroundJob == nil { return [.act(.finishRejoin)] }
         // AG20: the others stream from here, or from the next source.
-        if memory.backgroundJob == nil, let step = slots(c) { return [step] }
+        let sender = wanted.upstream.flatMap { $0.isOutside ? nil : $0.node }
+        if memory.backgroundJob == nil, let step = slots(c) ?? advanceReplicaSlots(following: sender, c) { return [step] }
         return c.state.operation == nil ? [] : [.watchClosely]
     }
 

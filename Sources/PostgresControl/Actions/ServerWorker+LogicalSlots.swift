@@ -11,7 +11,6 @@ extension ServerWorker {
         let here = Dictionary(own.map { ($0.name, $0) }) { first, _ in first }
         slotCoverage.look(at: source)
         let carried = there.filter(\.isCarried)
-        neededWAL = carried.compactMap(\.restart).min().map { NeededWAL(start: $0, at: .now) }
         let held = there.first { $0.name == member }?.catalogXmin
         var copies: [SlotCopy] = []
         for slot in carried { copies.append(await carry(slot, here[slot.name], held: held)) }

@@ -42,8 +42,6 @@ extension ServerWorker {
                 try await query(
                     "SELECT pg_create_physical_replication_slot(\(ServerWorker.literal(name)), true)",
                     "make slot \"\(name)\"")
-            } else if recovery, existing[name]?[2] == "f" {
-                try await advance(name)
             }
         }
         try await keepConfiguration()
@@ -78,17 +76,5 @@ extension ServerWorker {
     private func dropSlot(_ name: String) async throws(BastionError) {
         try await query(
             "SELECT pg_drop_replication_slot(\(ServerWorker.literal(name)))", "drop slot \"\(name)\"")
-    }
-
-    /// A slot of a replica keeps no more WAL than a member could need after a promotion here, or a logical slot that is still to come.
-    private func advance(_ name: String) async throws(BastionError) {
-        let replayed = "pg_last_wal_replay_lsn()"
-        let end = neededWAL.flatMap { $0.isRecent ? "LEAST(\(replayed), '\($0.start)')" : nil } ?? replayed
-        try await query(
-            """
-            SELECT pg_replication_slot_advance(slot_name, \(end)) FROM pg_replication_slots
-            WHERE slot_name = \(ServerWorker.literal(name)) AND NOT active
-              AND restart_lsn < \(end)
-            """, "advance slot \"\(name)\"")
     }
 }

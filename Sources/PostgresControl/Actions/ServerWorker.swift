@@ -24,7 +24,6 @@ actor ServerWorker {
     /// AG26: what is known of the copies of the primary's logical slots.
     var slotCoverage = SlotCoverage()
     var knownCopies: Set<String> = []
-    var neededWAL: NeededWAL?
     private var isTaken = false
     private var isLongJobRunning = false
     private var waiting: [CheckedContinuation<Void, Never>] = []
@@ -93,7 +92,7 @@ actor ServerWorker {
         case .advanceSlots(let positions): try await advanceSlots(positions)
         case .leaveGap: try await WALGapWriter(session: session).extendGap()
         case .keepSlots(let slots): try await keepSlots(slots)
-        case .moveSlots(let positions): try await moveSlots(positions)
+        case .moveSlots(let positions): try await PhysicalSlotMover(session: session).advance(to: positions)
         case .stopReceiver(let settings): return .stoppedReceiving(try await stopReceiver(settings))
         case .proveSynchronousWait(let settings): try await proveSynchronousWait(settings)
         case .freeReplay(let resumes): await freeReplay(resumes: resumes)

@@ -46,14 +46,6 @@ struct SlotRow: Sendable, Hashable {
     }
 }
 
-/// The oldest WAL that a logical slot of the primary needs: a replica keeps it until it has a copy.
-struct NeededWAL: Sendable {
-    var start: LSN
-    var at: ContinuousClock.Instant
-    /// A replica that does not ask for the slots any more keeps nothing for them.
-    var isRecent: Bool { ContinuousClock.now - at < .seconds(60) }
-}
-
 /// Since when the primary has kept for a replica what its copies of slots need.
 ///
 /// A copy is made of a slot that moves on, and until the replica's own feedback holds them the primary may remove rows of the catalog

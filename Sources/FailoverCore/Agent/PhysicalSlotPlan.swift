@@ -1,0 +1,30 @@
+import ClusterModel
+
+/// AG20: where a replica's physical slots belong, so that their consumers find their WAL here after a promotion.
+package enum PhysicalSlotPlan {
+    /// A slot follows the slot of the same name on the primary. It also retains the WAL that a copy of a logical slot would need.
+    ///
+    /// - Parameters:
+    ///   - members: The slots of the other data nodes, which `ensureSlots` creates.
+    ///   - permanent: The configured physical slots; one that only the primary has is part of the result, and so is created.
+    /// - Returns: The slots to advance, with their new positions.
+    package static func positions(
+        members: [String], permanent: [String], replica: [SlotFacts], replayed: LSN, primary: [SlotFacts]
+    ) -> [String: LSN] {
+        let limit: LSN = min(replayed, primary.carried.compactMap(\.restartLSN).min() ?? replayed)
+        var positions: [String: LSN] = [:]
+        for name in members + permanent {
+            let original: SlotFacts? = primary.first { $0.name == name && $0.isPhysical }
+            let consumed: LSN? = original?.walStatus == "lost" ? nil : original?.restartLSN
+            let target: LSN = min(limit, consumed ?? limit)
+            let isPermanent: Bool = !members.contains(name)
+            guard let own = replica.first(where: { $0.name == name }) else {
+                if isPermanent, original != nil { positions[name] = target }
+                continue
+            }
+            guard own.isPhysical, !own.isActive else { continue }
+            if own.restartLSN.map({ $0 < target }) ?? isPermanent { positions[name] = target }
+        }
+        return positions
+    }
+}
