@@ -103,6 +103,15 @@ import Testing
         #expect(bench.jobs.contains(.dropCopies(["young"])))
     }
 
+    @Test func `a restarted daemon has the recorded unready copies dropped before the promotion (AG26)`() {
+        let bench = AgentBench("b")
+        bench.context.facts?.server?.slots = [slot("cdc")]
+        bench.assignedToB()
+        bench.context.guardStatus = status("b", .armed, token: 2)
+        for _ in 0..<6 { bench.turn() }
+        #expect(bench.jobs.filter { $0 == .dropCopies([]) }.count == 1)
+    }
+
     @Test func `consumers wait for the candidates that stream, and not for one that is gone (AG26)`() {
         let bench = AgentBench("a")
         let streams = { (node: String, active: Bool) in SlotFacts(name: node, isPhysical: true, isActive: active) }

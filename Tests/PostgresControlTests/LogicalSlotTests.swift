@@ -81,8 +81,16 @@ struct LogicalSlotTests {
                 try await new.perform(.prepareStandby(following))
                 try await new.perform(.copySlots(from: old.endpoint, ["cdc", "gone"]))
                 try await new.start()
+                // A daemon that knows nothing of the new copy still drops it before a promotion.
+                _ = await PostgresServer(new.input).perform(.dropCopies([]))
+                #expect(new.server.query("SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'cdc'") == "0")
+                new.server.stop()
+                try await new.perform(.prepareStandby(following))
+                try await new.perform(.copySlots(from: old.endpoint, ["cdc"]))
+                try await new.start()
                 let isReady = await Eventually.holds { await new.copies(from: old) == [SlotCopy("cdc", .ready)] }
                 #expect(isReady)
+                try await new.perform(.dropCopies([]))
 
                 old.run("INSERT INTO t VALUES (5)")
                 #expect(old.changes() == ["5"])

@@ -209,6 +209,7 @@ struct AgentMemory: Sendable {
     private mutating func forgetAttempt(_ action: PostgresAction) {
         switch action {
         case .rewind: rewindFailed = true
+        case .dropCopies: slots.dropFailed()
         case .reserveTimeline: reservedFor = nil
         case .ensureRoles: rolesFor = nil
         case .checkpoint: checkpointedFor = nil

@@ -58,11 +58,13 @@ extension NodeAgent {
     }
 
     /// Before a promotion: a copy that is not ready would give its consumer wrong changes, so it is better gone. nil: there is none.
-    mutating func dropUnreadyCopies() -> AgentStep? {
+    mutating func dropUnreadyCopies(_ c: AgentContext) -> AgentStep? {
         let unready = (memory.slots.copies ?? []).filter { $0.state == .settling }.map(\.name)
         var isCarrying = false
         if case .carrySlots = memory.backgroundJob { isCarrying = true }
-        guard !unready.isEmpty || isCarrying, !memory.slots.isSorted else { return nil }
+        // After a restart of the daemon or the server, only the adapter's durable record tells which copies are ready.
+        let isUnknown = memory.slots.copies == nil && c.server?.slots.carried.isEmpty == false
+        guard !unready.isEmpty || isCarrying || isUnknown, !memory.slots.isSorted else { return nil }
         memory.slots.isSorted = true
         return .act(.dropCopies(unready))
     }

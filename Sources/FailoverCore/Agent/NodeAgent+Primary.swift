@@ -30,7 +30,7 @@ extension NodeAgent {
         guard memory.applied?.synchronousStandbyNames == wanted.synchronousStandbyNames else {
             return memory.retryAt == nil ? [.act(.applySettings(wanted)), .watchClosely] : [.watchClosely]
         }
-        if let step = dropUnreadyCopies() { return [step, .watchClosely] }
+        if let step = dropUnreadyCopies(c) { return [step, .watchClosely] }
         if c.guardStatus?.state != .primary, case .refused(let why) = c.promotion { return fail(primary.token, why) }
         if c.holdsLease, c.guardStatus?.state == .armed {
             return c.promotion == .granted ? [.order(.promote(token: primary.token)), .watchClosely] : [.watchClosely]

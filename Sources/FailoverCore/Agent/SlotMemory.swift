@@ -25,6 +25,7 @@ struct SlotMemory: Sendable {
     var isCopied = false
     /// Copies that are not ready were removed for the promotion that goes on.
     var isSorted = false
+    private var failedDrops = 0
     /// The token for which a WAL gap was planned, and that gap until it is complete.
     var gapFor: FencingToken?
     var gap: WALGap?
@@ -47,7 +48,7 @@ struct SlotMemory: Sendable {
             confirmed = stopped.slots ?? [:]
         }
         guard let primary = c.state.primary, primary.phase == .serving else { return }
-        isSorted = false
+        (isSorted, failedDrops) = (false, 0)
         // Who led, or was interrupted by a change of the primary, begins anew.
         if primary.token != token { (token, restartedAt) = (primary.token, nil) }
         if primary.node != c.me { confirmed = [:] }
@@ -89,6 +90,12 @@ struct SlotMemory: Sendable {
         for slot in server.slots where slot.isPhysical { streams[slot.name] = slot.isActive ? now : streams[slot.name] ?? since }
         let present = Set(server.slots.map(\.name))
         streams = streams.filter { present.contains($0.key) }
+    }
+
+    /// Limit: three attempts, so that a slot cannot prevent a promotion.
+    mutating func dropFailed() {
+        failedDrops += 1
+        isSorted = failedDrops >= 3
     }
 
     mutating func looks() { asksUnder = token }

@@ -25,7 +25,7 @@ extension ServerWorker {
             """, "list the replication slots")
         let existing = Dictionary(table.rows.map { ($0[0] ?? "", $0) }) { first, _ in first }
         let recovery = try await query("SELECT pg_is_in_recovery()", "ask for the server's role").value == "t"
-        for name in drop where existing[name]?[1] == "physical" { try await dropUnowned(name) }
+        for name in drop where existing[name]?[1] == "physical" { try await SlotDropper(session: session).drop(name) }
         for name in keep {
             var isThere = false
             if let slot = existing[name] {
@@ -58,19 +58,6 @@ extension ServerWorker {
         if files.map({ FileStamp($0) }) != before { try await query("SELECT pg_reload_conf()", "reload the configuration") }
         // Which files count is said by two others.
         kept = KeptConfiguration(of: files + [input.adoptedFile, input.dataDirectory + "/postmaster.opts"], self)
-    }
-
-    /// A removed member's PostgreSQL may still run and stream: its session is ended first, and it connects again after a moment.
-    func dropUnowned(_ name: String) async throws(BastionError) {
-        for _ in 0..<20 {
-            let ended = try await query(
-                """
-                SELECT pg_terminate_backend(active_pid), pg_sleep(0.05) FROM pg_replication_slots
-                WHERE slot_name = \(ServerWorker.literal(name)) AND active
-                """, "end the session of slot \"\(name)\"")
-            if ended.rows.isEmpty { break }
-        }
-        try await dropSlot(name)
     }
 
     private func dropSlot(_ name: String) async throws(BastionError) {

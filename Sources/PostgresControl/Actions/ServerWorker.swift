@@ -21,9 +21,8 @@ actor ServerWorker {
     var archiving: Task<Void, Never>?
     /// This server became the primary, and nobody has looked yet what its predecessor left to archive.
     var inheritsArchive = false
-    /// AG26: what is known of the copies of the primary's logical slots.
-    var slotCoverage = SlotCoverage()
-    var knownCopies: Set<String> = []
+    /// AG26: the copies of the primary's logical slots.
+    let slotCopies: LogicalSlotCopies
     private var isTaken = false
     private var isLongJobRunning = false
     private var waiting: [CheckedContinuation<Void, Never>] = []
@@ -37,6 +36,7 @@ actor ServerWorker {
         self.reader = reader
         store = SecretStore(input: input)
         session = SQLSession(label: "actions") { LocalConnection.parameters(input) }
+        slotCopies = LogicalSlotCopies(input: input, reader: reader, session: session)
         members = input.memberAddresses
     }
 
@@ -85,11 +85,16 @@ actor ServerWorker {
             // Once for each new primary.
             inheritsArchive = true
             keepArchiving()
+            try await slotCopies.clearLedger()
         case .ensureSlots(let keep, let drop): try await ensureSlots(keep: keep, drop: drop)
-        case .carrySlots(let primary, let slot): return .carried(try await carrySlots(from: primary, coveredBy: slot))
-        case .copySlots(let primary, let names): try await copySlots(names, from: primary)
-        case .dropCopies(let names): try await dropCopies(names)
-        case .advanceSlots(let positions): try await advanceSlots(positions)
+        case .carrySlots(let primary, let slot):
+            let remote = remoteSession(primary, user: input.rewindUser)
+            return .carried(try await slotCopies.synchronize(with: primary.node, through: remote, feedbackSlot: slot, version: version()))
+        case .copySlots(let primary, let names):
+            try requireStopped()
+            try await slotCopies.copy(names, through: remoteSession(primary, user: input.rewindUser))
+        case .dropCopies(let names): try await slotCopies.dropUnready(including: names, version: version())
+        case .advanceSlots(let positions): try await slotCopies.advance(to: positions, version: version())
         case .leaveGap: try await WALGapWriter(session: session).extendGap()
         case .keepSlots(let slots): try await keepSlots(slots)
         case .moveSlots(let positions): try await PhysicalSlotMover(session: session).advance(to: positions)

@@ -1,0 +1,224 @@
+import ClusterModel
+
+/// AG26: this server's copies of the primary's logical slots. It reads both servers, and executes a `LogicalSlotPlan`.
+actor LogicalSlotCopies {
+    private static let applicationName: String = "pgbastion_slots"
+
+    private let input: PostgresSettingsInput
+    private let reader: FactsReader
+    private let session: SQLSession
+    private let executor: QueueExecutor = QueueExecutor(label: "pgbastion.slots")
+    private var coverage: SlotCoverage = SlotCoverage()
+
+    nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+    init(input: PostgresSettingsInput, reader: FactsReader, session: SQLSession) {
+        self.input = input
+        self.reader = reader
+        self.session = session
+    }
+
+    // MARK: - A running replica
+
+    /// Advances and drops copies. If a server cannot be read, this fails and no readiness changes.
+    ///
+    /// - Parameter feedbackSlot: The primary's physical slot through which this replica's feedback arrives.
+    func synchronize(
+        with primary: NodeName, through remote: SQLSession, feedbackSlot: String, version: PostgresVersion
+    ) async throws(BastionError) -> [SlotCopy] {
+        let tables: [SQLTable]
+        do {
+            tables = try await remote.run(
+                "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8); " + SlotRow.question(version), within: .seconds(5))
+            await remote.close()
+        } catch {
+            throw error.error("could not ask \"\(primary)\" for its replication slots")
+        }
+        let originals: [SlotRow] = (tables.last?.rows ?? []).map { SlotRow($0) }
+        let own: [SlotRow] = try await ownSlots(version)
+        let replayed: String? = try await query("SELECT pg_last_wal_replay_lsn()", purpose: "ask for the replayed position").value
+        var state: LogicalSlotPlan.Input = LogicalSlotPlan.Input(
+            primary: originals, replica: own, replayed: replayed.flatMap { LSN($0) } ?? .zero,
+            heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
+        for slot in state.uncopied {
+            if let restart = slot.restart, try await hasWAL(from: restart) { state.slotsWithWAL.insert(slot.name) }
+        }
+        coverage.look(at: "\(primary) \(tables.first?.value ?? "")")
+        let plan: LogicalSlotPlan = LogicalSlotPlan(state, ledger: try loadLedger(), coverage: &coverage)
+        try updateLedger { $0 = plan.ledger }
+        return await execute(plan)
+    }
+
+    private func execute(_ plan: LogicalSlotPlan) async -> [SlotCopy] {
+        var copies: [SlotCopy] = plan.copies
+        for action in plan.actions {
+            let name: String =
+                switch action {
+                case .drop(let name): name
+                case .advance(let slot, _): slot.name
+                }
+            var isGone: Bool = false
+            var reason: String?
+            do throws(BastionError) {
+                if case .advance(let slot, let position) = action {
+                    isGone = try await advance(slot, to: position) == .unusable
+                    if isGone { reason = "the WAL or catalog rows that it needs are gone" }
+                }
+                if isGone || action == .drop(name) { try await drop(name) }
+            } catch {
+                reason = [error.message, error.detail].compactMap { $0 }.joined(separator: ": ")
+            }
+            guard let reason, let index = copies.firstIndex(where: { $0.name == name }) else { continue }
+            copies[index] = SlotCopy(name, isGone ? .settling : copies[index].state, reason: reason)
+        }
+        return copies
+    }
+
+    private enum AdvanceResult { case advanced, unusable }
+
+    /// This decodes WAL, so it may take long.
+    private func advance(_ slot: SlotRow, to confirmed: LSN) async throws(BastionError) -> AdvanceResult {
+        let input: PostgresSettingsInput = self.input
+        let database: String = slot.database ?? "postgres"
+        let decoding: SQLSession = SQLSession(label: "slots") {
+            var parameters: [String: String] = LocalConnection.parameters(input, timeout: .seconds(60))
+            parameters["dbname"] = database
+            parameters["application_name"] = LogicalSlotCopies.applicationName
+            return parameters
+        }
+        do {
+            _ = try await decoding.run(
+                """
+                SELECT pg_replication_slot_advance(slot_name, '\(confirmed)') FROM pg_replication_slots
+                WHERE slot_name = \(ServerWorker.literal(slot.name)) AND NOT active AND confirmed_flush_lsn <= '\(confirmed)'
+                """, within: .seconds(62))
+            await decoding.close()
+            return .advanced
+        } catch {
+            await decoding.close()
+            // undefined_file and object_not_in_prerequisite_state: its WAL or its catalog rows are gone.
+            if error.state == "58P01" || error.state == "55000" { return .unusable }
+            throw error.error("could not advance slot \"\(slot.name)\"")
+        }
+    }
+
+    private func drop(_ name: String) async throws(BastionError) {
+        try await SlotDropper(session: session).drop(name)
+        try updateLedger { $0.isReady[name] = nil }
+    }
+
+    // MARK: - Promotion
+
+    /// Drops the named copies and those that the ledger records as unready, and terminates sessions that advance the others.
+    func dropUnready(including names: [String], version: PostgresVersion) async throws(BastionError) {
+        _ = try await query(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '\(LogicalSlotCopies.applicationName)'",
+            purpose: "terminate the sessions that advance slots")
+        let unready: [String] = names + (try loadLedger()).unready
+        // PostgreSQL refuses to drop a slot that it synchronizes.
+        for slot in try await ownSlots(version) where unready.contains(slot.name) && slot.database != nil && !slot.isSynced {
+            try await drop(slot.name)
+        }
+    }
+
+    /// The slots of a primary are no copies.
+    func clearLedger() throws(BastionError) { try updateLedger { $0 = SlotLedger() } }
+
+    /// After a switchover, so that consumers receive nothing twice. A slot in use is left alone, and an unusable one is dropped.
+    func advance(to positions: [String: LSN], version: PostgresVersion) async throws(BastionError) {
+        for slot in try await ownSlots(version) {
+            guard let end = positions[slot.name], slot.database != nil, !slot.isActive, slot.confirmed ?? .zero < end else { continue }
+            guard try await advance(slot, to: end) == .unusable else { continue }
+            try await drop(slot.name)
+            throw BastionError(.failed, "dropped slot \"\(slot.name)\": the WAL or catalog rows that it needs are gone")
+        }
+    }
+
+    // MARK: - A stopped server
+
+    /// Copies slot files from the primary. A slot whose WAL is not here is left out.
+    func copy(_ names: [String], through remote: SQLSession) async throws(BastionError) {
+        let present: [String] = try SlotFile.all(in: input.dataDirectory).map(\.name)
+        for name in names where !present.contains(name) {
+            guard let (file, snapshot) = try await read(name, remote), try await hasWAL(from: file.restart) else { continue }
+            try updateLedger { $0.isReady[name] = false }
+            try file.write(as: name, snapshot: snapshot, to: input.dataDirectory)
+        }
+        await remote.close()
+    }
+
+    /// A former primary deletes its logical slots and receives copies like any replica. The slot of a lagging consumer stays as the copy,
+    /// because its WAL would go with it; a failover slot never stays, because it would stop PostgreSQL's slot synchronization.
+    func deleteSlotsAfterDemotion(keepsCopies: Bool, version: PostgresVersion) async throws(BastionError) {
+        guard let control = await reader.controlData(), !control.file.wasStandby else { return }
+        let oldest: UInt64 = control.file.redoLSN.rawValue / control.segmentBytes
+        for (name, file) in try SlotFile.all(in: input.dataDirectory) {
+            guard let file, file.isLogical else { continue }
+            let isBehind: Bool = file.restart.rawValue / control.segmentBytes < oldest
+            if keepsCopies, isBehind, !(version.syncsSlots && file.isFailover) {
+                try updateLedger { $0.isReady[name] = true }
+            } else {
+                try DurableFiles.removeTree(input.dataDirectory + "/pg_replslot/" + name)
+            }
+        }
+        try DurableFiles.flushDirectory(input.dataDirectory + "/pg_replslot")
+    }
+
+    /// nil when there is no such logical slot. A slot that moves on meanwhile may leave its snapshot behind: then it is read again.
+    private func read(_ name: String, _ session: SQLSession) async throws(BastionError) -> (SlotFile, snapshot: [UInt8]?)? {
+        let path = "pg_replslot/\(name)/state"
+        guard PermanentSlot.isName(name), var file = try await bytes(path, session).flatMap({ SlotFile($0) }) else { return nil }
+        for _ in 0..<5 {
+            let snapshot = try await bytes(file.snapshotPath, session)
+            guard let again = try await bytes(path, session).flatMap({ SlotFile($0) }) else { return nil }
+            if again.restart == file.restart { return file.isLogical ? (file, snapshot) : nil }
+            file = again
+        }
+        throw BastionError(.failed, "could not copy slot \"\(name)\"", detail: "it moved on each time")
+    }
+
+    private func bytes(_ path: String, _ session: SQLSession) async throws(BastionError) -> [UInt8]? {
+        do {
+            let text = try await session.run(
+                "SELECT encode(pg_read_binary_file('\(path)', 0, (pg_stat_file('\(path)', true)).size, true), 'hex')", within: .seconds(2)
+            ).last?.value
+            return text.flatMap { SlotFile.bytes(hex: $0) }
+        } catch {
+            throw error.error("could not read a replication slot of the primary")
+        }
+    }
+
+    // MARK: - Local state
+
+    /// Whether every segment from there to the last checkpoint is here; what follows is streamed.
+    private func hasWAL(from start: LSN) async throws(BastionError) -> Bool {
+        guard let control = await reader.controlData() else { return false }
+        let (first, last) = (start.rawValue / control.segmentBytes, control.file.redoLSN.rawValue / control.segmentBytes)
+        guard first <= last else { return true }
+        let lookup = try TimelineLookup(directory: input.walDirectory, segmentBytes: control.segmentBytes)
+        return Set(lookup.segments.map(\.number)).isSuperset(of: first...last)
+    }
+
+    private var ledgerFile: String { input.ownDirectory + "/slot-copies" }
+
+    private func loadLedger() throws(BastionError) -> SlotLedger { SlotLedger(text: try DurableFiles.read(ledgerFile) ?? "") }
+
+    private func updateLedger(_ change: (inout SlotLedger) -> Void) throws(BastionError) {
+        let stored: SlotLedger = try loadLedger()
+        var ledger: SlotLedger = stored
+        change(&ledger)
+        if ledger != stored { try DurableFiles.write(ledger.text, to: ledgerFile) }
+    }
+
+    private func ownSlots(_ version: PostgresVersion) async throws(BastionError) -> [SlotRow] {
+        try await query(SlotRow.question(version), purpose: "list the replication slots").rows.map { SlotRow($0) }
+    }
+
+    private func query(_ batch: String, purpose: String) async throws(BastionError) -> SQLTable {
+        do {
+            return try await session.run(batch, within: .seconds(5)).last ?? SQLTable()
+        } catch {
+            throw error.error("could not \(purpose)")
+        }
+    }
+}

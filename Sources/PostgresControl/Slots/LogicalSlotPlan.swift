@@ -1,0 +1,97 @@
+import ClusterModel
+
+/// AG26: what a replica does with its copies of the primary's logical slots, decided from the rows of both servers.
+struct LogicalSlotPlan: Sendable {
+    enum Action: Sendable, Hashable {
+        case drop(String)
+        case advance(SlotRow, to: LSN)
+    }
+
+    struct Input: Sendable {
+        var primary: [SlotRow]
+        var replica: [SlotRow]
+        var replayed: LSN
+        /// The `catalog_xmin` that the replica's feedback holds on the primary.
+        var heldCatalogXmin: UInt32?
+        /// PostgreSQL 16 and later: a logical slot may belong to a consumer that reads from this replica.
+        var decodesOnReplicas: Bool
+        /// Those of `uncopied` whose WAL is on the replica.
+        var slotsWithWAL: Set<String> = []
+
+        /// The primary's slots that may have to be copied as files.
+        var uncopied: [SlotRow] {
+            primary.filter { slot in
+                slot.isCarried && !isLeftToPostgres(slot) && !replica.contains { $0.isUsableCopy(of: slot) }
+            }
+        }
+
+        func isLeftToPostgres(_ slot: SlotRow) -> Bool {
+            slot.isFailover || replica.contains { $0.name == slot.name && $0.isSynced }
+        }
+    }
+
+    private(set) var actions: [Action] = []
+    /// Readiness does not depend on the actions: a copy that fails to advance only repeats more changes.
+    private(set) var copies: [SlotCopy] = []
+    /// To be stored before the actions run.
+    private(set) var ledger: SlotLedger
+
+    init(_ input: Input, ledger previous: SlotLedger, coverage: inout SlotCoverage) {
+        ledger = SlotLedger(isReady: previous.isReady.filter { entry in input.replica.contains { $0.name == entry.key } })
+        for slot in input.primary where slot.isCarried {
+            let copy: SlotCopy = plan(slot, input: input, coverage: &coverage)
+            copies.append(copy)
+        }
+        for own in input.replica where own.database != nil && !own.isActive && !own.isSynced {
+            guard !input.primary.contains(where: { $0.name == own.name }) else { continue }
+            if !input.decodesOnReplicas || ledger.isReady[own.name] != nil { drop(own.name) }
+        }
+    }
+
+    private mutating func plan(_ slot: SlotRow, input: Input, coverage: inout SlotCoverage) -> SlotCopy {
+        guard !slot.isLost else { return SlotCopy(slot.name, .impossible, reason: "it is lost on the primary as well") }
+        let own: SlotRow? = input.replica.first { $0.name == slot.name }
+        if input.isLeftToPostgres(slot) { return planSynchronized(slot, own: own) }
+        if let own {
+            if own.isUsableCopy(of: slot) { return planAdvance(own, following: slot, input: input, coverage: &coverage) }
+            guard own.isLost || ledger.isReady[own.name] != nil else {
+                return SlotCopy(slot.name, .impossible, reason: "another slot has this name here")
+            }
+            if !own.isActive { drop(own.name) }
+        }
+        if input.slotsWithWAL.contains(slot.name) { return SlotCopy(slot.name, .copyable) }
+        return SlotCopy(slot.name, .impossible, reason: "its consumer is behind the oldest WAL here and has to read on first")
+    }
+
+    /// PostgreSQL's slot synchronization stops at a slot of the same name that it did not create.
+    private mutating func planSynchronized(_ slot: SlotRow, own: SlotRow?) -> SlotCopy {
+        if let own, !own.isSynced { drop(own.name) } else { ledger.isReady[slot.name] = nil }
+        if let own, own.isSynced, !own.isLost, slot.isFailover { return SlotCopy(slot.name, .ready) }
+        return SlotCopy(slot.name, .settling, reason: "PostgreSQL has not carried it here yet; its consumer may have to read on first")
+    }
+
+    private mutating func planAdvance(_ own: SlotRow, following slot: SlotRow, input: Input, coverage: inout SlotCoverage) -> SlotCopy {
+        let isCovered: Bool = coverage.isCovered(own, of: slot, held: input.heldCatalogXmin)
+        let position: LSN = own.confirmed ?? .zero
+        let isReplayed: Bool = position <= input.replayed
+        // Advancing to the same position still updates `catalog_xmin`.
+        if let confirmed = slot.confirmed, isReplayed, position < confirmed || !isCovered {
+            actions.append(.advance(own, to: min(confirmed, input.replayed)))
+        }
+        ledger.isReady[own.name] = isCovered && isReplayed
+        if isCovered, isReplayed { return SlotCopy(slot.name, .ready) }
+        let reason: String = isReplayed ? "the primary does not keep all yet that it needs" : "its position is not replayed yet"
+        return SlotCopy(slot.name, .settling, reason: reason)
+    }
+
+    private mutating func drop(_ name: String) {
+        ledger.isReady[name] = false
+        actions.append(.drop(name))
+    }
+}
+
+extension SlotRow {
+    fileprivate func isUsableCopy(of slot: SlotRow) -> Bool {
+        name == slot.name && !isLost && !isSynced && database == slot.database && plugin == slot.plugin
+    }
+}

@@ -1,0 +1,46 @@
+import ClusterModel
+import Testing
+
+@testable import PostgresControl
+
+/// AG26: the decisions about a replica's copies of logical slots.
+@Suite struct LogicalSlotPlanTests {
+    private func row(_ name: String, confirmed: UInt64 = 100, plugin: String = "pgoutput") -> SlotRow {
+        var row: SlotRow = SlotRow(name)
+        (row.database, row.plugin, row.confirmed, row.catalogXmin) = ("shop", plugin, LSN(confirmed), 700)
+        return row
+    }
+
+    private func input(primary: [SlotRow], replica: [SlotRow], held: UInt32? = 700) -> LogicalSlotPlan.Input {
+        LogicalSlotPlan.Input(primary: primary, replica: replica, replayed: LSN(500), heldCatalogXmin: held, decodesOnReplicas: true)
+    }
+
+    private func plan(_ input: LogicalSlotPlan.Input, ledger: String = "") -> LogicalSlotPlan {
+        var coverage: SlotCoverage = SlotCoverage()
+        return LogicalSlotPlan(input, ledger: SlotLedger(text: ledger), coverage: &coverage)
+    }
+
+    @Test func `a covered copy is ready before it is advanced, and stops at the replayed position (AG26)`() {
+        let plan: LogicalSlotPlan = plan(input(primary: [row("cdc", confirmed: 900)], replica: [row("cdc")]), ledger: "cdc unready\n")
+        #expect(plan.actions == [.advance(row("cdc"), to: LSN(500))])
+        #expect(plan.copies == [SlotCopy("cdc", .ready)] && plan.ledger.text == "cdc ready\n")
+    }
+
+    @Test func `a copy without feedback on the primary is recorded as unready (AG26)`() {
+        let plan: LogicalSlotPlan = plan(input(primary: [row("cdc")], replica: [row("cdc")], held: nil), ledger: "cdc ready\n")
+        #expect(plan.copies.map(\.state) == [.settling] && plan.ledger.unready == ["cdc"])
+    }
+
+    @Test func `the copy of a dropped slot is dropped, and a replica's own slot stays (AG26)`() {
+        let plan: LogicalSlotPlan = plan(input(primary: [], replica: [row("cdc"), row("own")]), ledger: "cdc ready\ngone ready\n")
+        #expect(plan.actions == [.drop("cdc")] && plan.ledger.text == "cdc unready\n")
+    }
+
+    @Test func `a different slot of the same name is replaced only if it is a copy (AG26)`() {
+        var state: LogicalSlotPlan.Input = input(primary: [row("cdc", plugin: "wal2json")], replica: [row("cdc")])
+        state.slotsWithWAL = Set(state.uncopied.map(\.name))
+        #expect(plan(state).actions.isEmpty && plan(state).copies.map(\.state) == [.impossible])
+        let replacing: LogicalSlotPlan = plan(state, ledger: "cdc ready\n")
+        #expect(replacing.actions == [.drop("cdc")] && replacing.copies == [SlotCopy("cdc", .copyable)])
+    }
+}
