@@ -93,6 +93,17 @@ import Testing
         #expect(bench.jobs.compactMap { if case .copySlots(_, let names) = $0 { names } else { nil } } == [["cdc"]])
     }
 
+    @Test func `a cascading replica copies failover slots, and turns slot synchronization off (AG26)`() {
+        let bench = AgentBench("b")
+        bench.context.state.nodes[name("b")]?.tags.replicatefrom = name("c")
+        tell(bench, slots: [slot("young", failover: false), slot("native", failover: true)])
+        bench.stopped(at(2, 900), wasStandby: true)
+        for _ in 0..<6 { bench.turn() }
+        #expect(bench.jobs.compactMap { if case .copySlots(_, let names) = $0 { names } else { nil } } == [["native"]])
+        let prepared = bench.jobs.compactMap { if case .prepareStandby(let settings) = $0 { settings } else { nil } }
+        #expect(prepared.last?.synchronizesFailoverSlots == false)
+    }
+
     @Test func `a copy that is not ready is gone before the promotion (AG26)`() {
         let bench = AgentBench("b")
         tell(bench, slots: [slot("cdc"), slot("young")])

@@ -47,8 +47,11 @@ extension NodeAgent {
             primary.phase == .serving, primary.node != c.me, let source = c.state.endpoint(of: primary.node)
         else { return nil }
         memory.slots.isCopied = true
-        let there = c.report(of: primary.node)?.facts?.server?.slots.carried.filter { $0.isFailover != true }.map(\.name) ?? []
-        let names = isSwitchoverTarget(c) ? there : isOld(there, c)
+        let slots = c.report(of: primary.node)?.facts?.server?.slots.carried ?? []
+        let plain = slots.filter { $0.isFailover != true }.map(\.name)
+        // A failover slot is meant to last, whatever its age.
+        let failover = slots.filter { $0.isFailover == true && c.copiesFailoverSlots }.map(\.name)
+        let names = (isSwitchoverTarget(c) ? plain : isOld(plain, c)) + failover
         return names.isEmpty ? nil : .act(.copySlots(from: source, names.sorted()))
     }
 
@@ -133,4 +136,10 @@ extension NodeAgent {
             memory.slots.streams[slot].map { c.now.since($0) < .seconds(3) } ?? false
         }
     }
+}
+
+extension AgentContext {
+    /// A cascading replica cannot use PostgreSQL's slot synchronization. The tag decides, not the present upstream, because each change
+    /// of method costs the copies.
+    var copiesFailoverSlots: Bool { record?.tags.replicatefrom != nil }
 }

@@ -89,7 +89,7 @@ extension NodeAgent {
         // Only what was turned on here is turned off: without a word the file keeps what it says.
         let wasTold = memory.applied?.carriesSlots != nil
         settings.carriesSlots = memory.slots.known.flatMap { $0.isEmpty ? (wasTold ? false : nil) : true }
-        settings.awaitedSlots = awaitedSlots(c)
+        settings.awaitedSlots = upstream != nil && c.copiesFailoverSlots ? [] : awaitedSlots(c)
         return settings
     }
 }

@@ -13,6 +13,7 @@ struct SlotMemory: Sendable {
     private(set) var known: [String: ClockStamp]?
     /// How they stood here at the last look; nil: there was none since the server started.
     private(set) var copies: [SlotCopy]?
+    private var copiesFailoverSlots = false
     private var lookedAt: ClockStamp?
     private var lookedFor: Set<String> = []
     /// The primary under which the last look was begun.
@@ -56,6 +57,8 @@ struct SlotMemory: Sendable {
         let reported = c.report(of: primary.node)?.facts?.server
         guard let server = isOwn ? c.server : reported, !server.isInRecovery else { return }
         let names = server.slots.carried.map(\.name)
+        // A new tag restarts the waiting time, so that the replica does not restart while its upstream changes.
+        if copiesFailoverSlots != c.copiesFailoverSlots { (copiesFailoverSlots, known) = (c.copiesFailoverSlots, nil) }
         known = Dictionary(names.map { ($0, known?[$0] ?? c.now) }) { first, _ in first }
         if isOwn {
             copies = nil

@@ -10,8 +10,7 @@ enum SlotSettings {
         guard managed.carriesSlots == true else { return [:] }
         var settings = [mark: "on", "wal_receiver_status_interval": "1s"]
         guard version.syncsSlots else { return settings }
-        // Without an upstream there is nothing to ask for slots.
-        settings["sync_replication_slots"] = managed.upstream == nil ? "off" : "on"
+        settings["sync_replication_slots"] = managed.synchronizesFailoverSlots ? "on" : "off"
         settings["synchronized_standby_slots"] = (managed.awaitedSlots ?? []).joined(separator: ",")
         return settings
     }

@@ -40,6 +40,9 @@ actor LogicalSlotCopies {
         var state: LogicalSlotPlan.Input = LogicalSlotPlan.Input(
             primary: originals, replica: own, replayed: replayed.flatMap { LSN($0) } ?? .zero,
             heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
+        if version.syncsSlots {
+            state.synchronizesFailoverSlots = try await query("SHOW sync_replication_slots", purpose: "read a setting").value == "on"
+        }
         for slot in state.uncopied {
             if let restart = slot.restart, try await hasWAL(from: restart) { state.slotsWithWAL.insert(slot.name) }
         }
@@ -137,12 +140,13 @@ actor LogicalSlotCopies {
     // MARK: - A stopped server
 
     /// Copies slot files from the primary. A slot whose WAL is not here is left out.
+    /// A copy that PostgreSQL synchronized is deleted and replaced.
     func copy(_ names: [String], through remote: SQLSession) async throws(BastionError) {
-        let present: [String] = try SlotFile.all(in: input.dataDirectory).map(\.name)
+        let present: [String] = try SlotFile.all(in: input.dataDirectory).filter { $0.file?.isSynced != true }.map(\.name)
         for name in names where !present.contains(name) {
             guard let (file, snapshot) = try await read(name, remote), try await hasWAL(from: file.restart) else { continue }
             try updateLedger { $0.isReady[name] = false }
-            try file.write(as: name, snapshot: snapshot, to: input.dataDirectory)
+            try file.unsynced.write(as: name, snapshot: snapshot, to: input.dataDirectory)
         }
         await remote.close()
     }

@@ -15,6 +15,8 @@ struct LogicalSlotPlan: Sendable {
         var heldCatalogXmin: UInt32?
         /// PostgreSQL 16 and later: a logical slot may belong to a consumer that reads from this replica.
         var decodesOnReplicas: Bool
+        /// `sync_replication_slots` is on; otherwise failover slots are copied as files too.
+        var synchronizesFailoverSlots: Bool = true
         /// Those of `uncopied` whose WAL is on the replica.
         var slotsWithWAL: Set<String> = []
 
@@ -26,7 +28,7 @@ struct LogicalSlotPlan: Sendable {
         }
 
         func isLeftToPostgres(_ slot: SlotRow) -> Bool {
-            slot.isFailover || replica.contains { $0.name == slot.name && $0.isSynced }
+            synchronizesFailoverSlots && (slot.isFailover || replica.contains { $0.name == slot.name && $0.isSynced })
         }
     }
 
@@ -52,7 +54,8 @@ struct LogicalSlotPlan: Sendable {
         guard !slot.isLost else { return SlotCopy(slot.name, .impossible, reason: "it is lost on the primary as well") }
         let own: SlotRow? = input.replica.first { $0.name == slot.name }
         if input.isLeftToPostgres(slot) { return planSynchronized(slot, own: own) }
-        if let own {
+        // A running replica can neither advance nor drop a synchronized slot, so its next start replaces it.
+        if let own, !own.isSynced {
             if own.isUsableCopy(of: slot) { return planAdvance(own, following: slot, input: input, coverage: &coverage) }
             guard own.isLost || ledger.isReady[own.name] != nil else {
                 return SlotCopy(slot.name, .impossible, reason: "another slot has this name here")

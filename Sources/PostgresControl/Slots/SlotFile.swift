@@ -33,6 +33,25 @@ struct SlotFile: Sendable, Hashable {
     /// of 64, and whether it was carried here.
     var isFailover: Bool { bytes.count > SlotFile.head + 178 && bytes[SlotFile.head + 178] != 0 }
 
+    /// PostgreSQL synchronized it to this server. The flag stays after a promotion; before version 17 the byte is padding.
+    var isSynced: Bool { bytes.count > SlotFile.head + 177 && bytes[SlotFile.head + 177] != 0 }
+
+    /// The same slot without that flag, with which a replica could not advance it.
+    ///
+    /// - Source: `slot.c` (`SaveSlotToPath`): bytes 4 to 7 are the CRC-32C of everything after them.
+    var unsynced: SlotFile {
+        guard isSynced else { return self }
+        var changed = bytes
+        changed[SlotFile.head + 177] = 0
+        var checksum = UInt32.max
+        for byte in changed[8...] {
+            checksum ^= UInt32(byte)
+            for _ in 0..<8 { checksum = (checksum >> 1) ^ (checksum & 1 == 0 ? 0 : 0x82F6_3B78) }
+        }
+        withUnsafeBytes(of: ~checksum) { changed.replaceSubrange(4..<8, with: $0) }
+        return SlotFile(changed) ?? self
+    }
+
     /// Without it decoding waits until every transaction has ended that ran there, and skips what was committed meanwhile.
     ///
     /// - Source: `snapbuild.c` (`SnapBuildSerialize`).
@@ -69,12 +88,16 @@ extension SlotFile {
         }
     }
 
-    /// The whole folder appears at once.
+    /// The whole folder appears at once. An existing slot of that name is deleted.
     func write(as name: String, snapshot: [UInt8]?, to dataDirectory: String) throws(BastionError) {
         if let snapshot { try DurableFiles.write(snapshot, to: dataDirectory + "/" + snapshotPath) }
         let folder = dataDirectory + "/pg_replslot/" + name
         // PostgreSQL removes a folder of this name at its next start.
         try DurableFiles.removeTree(folder + ".tmp")
+        if DurableFiles.exists(folder) {
+            try DurableFiles.move(folder, to: folder + ".tmp")
+            try DurableFiles.removeTree(folder + ".tmp")
+        }
         try DurableFiles.makeDirectory(folder + ".tmp")
         try DurableFiles.write(bytes, to: folder + ".tmp/state")
         try DurableFiles.move(folder + ".tmp", to: folder)

@@ -1,0 +1,5 @@
+extension ManagedSettings {
+    /// AG26: whether PostgreSQL's slot synchronization runs. A server with `awaitedSlots` is a primary or a cascading replica, and neither
+    /// can use it: it needs a primary as its upstream.
+    package var synchronizesFailoverSlots: Bool { upstream != nil && awaitedSlots == nil }
+}
