@@ -17,7 +17,7 @@ package enum CommandLineInterface {
         let tree = makeTree(operations: operations, localCommands: localCommands)
         switch tree.resolve(arguments, environment: environment) {
         case .overview:
-            terminal.say(HelpText.overview(tree))
+            terminal.say(Overview.text)
             return 0
         case .version:
             terminal.say(BuildInformation.line)

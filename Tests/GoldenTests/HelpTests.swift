@@ -20,6 +20,18 @@ import Testing
     func `without a command the overview is printed`(line: String) async {
         let run = await Run(line)
         #expect(run.status == 0)
+        #expect(run.output.count { $0 == "\n" } <= 40)
+        Golden.expect(run.output, "overview-short.txt")
+    }
+
+    @Test(arguments: Overview.sections.flatMap(\.rows).map(\.command))
+    func `every line of the overview is a valid command`(line: String) {
+        #expect(ShellLine.complaint(line.split(separator: " ").map(String.init), Self.tree) == nil)
+    }
+
+    @Test func `help --all lists every command`() async {
+        let run = await Run("help --all")
+        #expect(run.status == 0)
         Golden.expect(run.output, "overview.txt")
     }
 
@@ -51,7 +63,7 @@ import Testing
     }
 
     @Test func `a hidden command is in no list and can be run with any arguments`() async {
-        let overview = await Run("--help")
+        let overview = await Run("help --all")
         #expect(!overview.output.contains("guard"))
         let run = await Run("guard --lease 3 -x")
         #expect(run.output == "guard|--lease|3|-x\n")

@@ -5,6 +5,11 @@ enum HelpText {
     /// Width where there is no terminal to ask.
     static let columns = 100
 
+    static let heading = [
+        "pgbastion keeps a PostgreSQL cluster available: consensus, failover and routing in one binary.",
+        "USAGE: pgbastion <command> [<arguments>] [<options>]",
+    ]
+
     /// Usage, arguments, options, risk, examples, exit codes of one command.
     static func command(_ entry: CommandEntry, columns: Int?) -> String {
         var parts = [entry.help(columns: columns)]
@@ -21,17 +26,9 @@ enum HelpText {
         return parts.joined(separator: "\n\n")
     }
 
-    /// The most used commands with examples, then all of them by group.
-    static func overview(_ tree: CommandTree) -> String {
-        var parts = [
-            "pgbastion keeps a PostgreSQL cluster available: consensus, failover and routing in one binary.",
-            "USAGE: pgbastion <command> [<arguments>] [<options>]",
-        ]
-        let used = mostUsed.filter { tree.entry($0.words) != nil }
-        if !used.isEmpty {
-            let width = used.map(\.example.count).max() ?? 0
-            parts.append("MOST USED:\n" + indented(used.map { "\(pad($0.example, width))  \($0.meaning)" }))
-        }
+    /// Every command, by group.
+    static func allCommands(_ tree: CommandTree) -> String {
+        var parts = heading
         let width = tree.visibleEntries.map { $0.words.joined(separator: " ").count }.max() ?? 0
         for section in CommandSection.allCases {
             let entries = tree.visibleEntries.filter { CommandSection.of($0) == section }
@@ -55,14 +52,6 @@ enum HelpText {
         }
         return text + "\n\nSee 'pgbastion \(word) <command> --help' for more information."
     }
-
-    private static let mostUsed: [(words: [String], example: String, meaning: String)] = [
-        (["status"], "pgbastion status", "the cluster at a glance"),
-        (["replication", "status"], "pgbastion lag", "replication lag of every replica"),
-        (["switchover"], "pgbastion switchover node2", "planned change of the primary, without loss"),
-        (["pause"], "pgbastion pause --for 2h --reason maintenance", "no automatic failover for a while"),
-        (["peer", "add"], "pgbastion peer add node3 10.0.1.3", "add a member"),
-    ]
 
     private static func line(_ entry: CommandEntry, width: Int) -> String {
         var text = pad(entry.words.joined(separator: " "), width) + "  " + entry.summary
@@ -94,14 +83,14 @@ enum HelpText {
 
     private static func example(_ text: String) -> String { text.hasPrefix("pgbastion") ? text : "pgbastion " + text }
 
-    private static func indented(_ lines: [String]) -> String { lines.map { "  " + $0 }.joined(separator: "\n") }
+    static func indented(_ lines: [String]) -> String { lines.map { "  " + $0 }.joined(separator: "\n") }
 
-    private static func pad(_ text: String, _ width: Int) -> String {
+    static func pad(_ text: String, _ width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.count))
     }
 }
 
-/// The groups of the overview.
+/// The groups of `help --all` and of the reference.
 enum CommandSection: String, CaseIterable {
     case daemon = "Daemon and overview"
     case membership = "Membership and nodes"
