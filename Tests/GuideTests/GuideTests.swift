@@ -2,15 +2,15 @@ import Glibc
 import Synchronization
 import Testing
 
-/// Every bash block of the operations guide, run as written, in the guide's order, on three machines with real PostgreSQL.
+/// Every bash block of the original operations guide, run as written, in the guide's order, on three machines with real PostgreSQL.
 ///
 /// `make guide` runs these tests alone and prints the table of blocks. They need root, for the machines' namespaces, and a
 /// process of their own.
-@Suite(.serialized, .guideLab) struct GuideTests {
+@Suite(.serialized, .disabled(if: GuideText.original.isEmpty, "../shared/operations-guide.md is absent"), .guideLab)
+struct GuideTests {
     var cluster: GuideCluster { get throws { try GuideLab.cluster() } }
 
-    @Test func `the copy of the guide whose lines are run equals the guide, where it is present (GD13)`() {
-        #expect(GuideText.original.isEmpty || GuideText.copy == GuideText.original)
+    @Test func `the guide has as many blocks as these tests run (GD13)`() {
         #expect(GuideText.blocks.count == 29)
     }
 
@@ -70,6 +70,7 @@ struct GuideLabTrait: SuiteTrait, TestScoping {
     func provideScope(
         for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
     ) async throws {
+        guard !GuideText.original.isEmpty else { return try await function() }
         let lab = try Lab(["node1", "node2", "node3"], others: ["new-cluster"], program: try Program.path())
         let run = GuideRun()
         GuideLab.set(GuideCluster(lab: lab, run: run))

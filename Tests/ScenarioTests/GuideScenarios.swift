@@ -7,33 +7,22 @@ import Testing
 extension ScenarioTests {
     /// The operations guide, section by section, on one growing cluster. Each scenario makes the cluster it needs.
     @Suite(.serialized, .unstartedNodes("guide", nodes: 4)) struct GuideProcedures {
-        @Test func `the copies of the guide's blocks equal the guide, where it is present`() throws {
-            guard !GuideText.original.isEmpty else { return }
-            for title in GuideText.titles {
-                #expect(GuideText.sections[title] == GuideText.blocks(GuideText.section(title, of: GuideText.original)), "\(title)")
-            }
-        }
-
         @Test func `Cluster Bootstrap: the first node leads, the second one joins and streams (P01, P02, E03)`() async throws {
             try await procedure("Cluster Bootstrap") { guide in
                 let (first, second) = (guide.sandbox.layout.nodes[0], guide.sandbox.layout.nodes[1])
                 try guide.sandbox.startDaemon(first)
-                let state = try guide.command("Cluster Bootstrap", 0, containing: "/raft/state")
                 try await guide.sandbox.wait("\"state\": \"Leader\", \"is_leader\": true", seconds: 30) {
-                    let shown = try guide.run(state, on: first)
-                    return shown.contains("\"state\": \"Leader\"") && shown.contains("\"is_leader\": true")
+                    try Shell.jq(".state == \"Leader\" and .is_leader", guide.request("/raft/state", on: first)) == "true"
                 }
                 try guide.sandbox.startDaemon(second)
-                let add = try guide.command("Cluster Bootstrap", 1, containing: "/raft/add-peer")
                 try await guide.sandbox.wait("node2 to be added", seconds: 30) {
-                    try Shell.jq(".status", guide.run(add, on: first)) == "peer added"
+                    try guide.addPeer(second, on: first)
                 }
-                let list = try guide.command("Cluster Bootstrap", 2, containing: "/raft/peers")
                 try await guide.sandbox.wait("node2 among the voters", seconds: 30) {
-                    try Shell.jq(".peers[] | select(.id == \"node2\").voter", guide.run(list, on: first)) == "true"
+                    try Shell.jq(".peers[] | select(.id == \"node2\").voter", guide.request("/raft/peers", on: first)) == "true"
                 }
                 try await guide.sandbox.settled()
-                try hold(try Shell.jq(".status", guide.run(add, on: first)) == "peer added", "a repeated add-peer is not 200")
+                try hold(try guide.addPeer(second, on: first), "a repeated add-peer is not 200")
                 try await guide.sandbox.prepareClients()
             }
         }
@@ -48,21 +37,21 @@ extension ScenarioTests {
                 let probe = CommitProbe(connection: guide.sandbox.clientConnection(guide.sandbox.layout.nodes[0]))
                 probe.start()
                 defer { probe.stop() }
-                let add = try guide.command("Adding a Node", 0, containing: "/raft/add-peer")
                 let leader = try await guide.leader
                 try await guide.sandbox.wait("node3 to be added", seconds: 30) {
-                    try Shell.jq(".status", guide.run(add, on: leader)) == "peer added"
+                    try guide.addPeer(third, on: leader)
                 }
                 try await guide.sandbox.settled()
-                let list = try guide.run(guide.command("Adding a Node", 1, containing: ".peers"), on: leader)
-                try hold(try Shell.jq("length", list) == "3", list)
+                let list = try guide.request("/raft/peers", on: leader)
+                try hold(try Shell.jq(".peers | length", list) == "3", list)
                 let window = probe.window
                 try hold(window.failures == 0 && window.acknowledged > 20, "\(window)")
                 try hold(try probe.missing(on: guide.sandbox.adminConnection(primary)).isEmpty, "rows are lost")
             }
         }
 
-        @Test func `Graceful Switchover: node2 becomes the primary (P07)`() async throws {
+        @Test(.needsOriginalGuide)
+        func `Graceful Switchover: node2 becomes the primary (P07)`() async throws {
             try await procedure("Graceful Switchover") { guide in
                 try await guide.formed(3)
                 try await handOver(guide, from: "node2")
@@ -80,7 +69,8 @@ extension ScenarioTests {
             }
         }
 
-        @Test func `Pausing Auto-Failover: paused is the same on every node, and resume ends it (P08)`() async throws {
+        @Test(.needsOriginalGuide)
+        func `Pausing Auto-Failover: paused is the same on every node, and resume ends it (P08)`() async throws {
             try await procedure("Pausing Auto-Failover") { guide in
                 try await guide.formed(3)
                 let first = guide.sandbox.layout.nodes[0]
@@ -95,7 +85,8 @@ extension ScenarioTests {
             }
         }
 
-        @Test func `Manual Failover: with a dead primary while paused, node2 is promoted (P06)`() async throws {
+        @Test(.needsOriginalGuide)
+        func `Manual Failover: with a dead primary while paused, node2 is promoted (P06)`() async throws {
             try await procedure("Manual Failover") { guide in
                 try await guide.formed(3)
                 try await handOver(guide, from: "node2")

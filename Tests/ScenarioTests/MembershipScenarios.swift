@@ -71,12 +71,12 @@ extension ScenarioTests.GuideProcedures {
                     try hold(answer.ok, answer.text)
                     try await sandbox.settled()
                 }
-                _ = try guide.run(guide.command("Removing a Node", 0, containing: "switchover --to node2"), on: third)
+                _ = try guide.run("pgbastion switchover --to node2", on: third)
                 try hold(try await sandbox.primary().name == "node2", "node2 is not the primary")
                 try await sandbox.settled()
                 try await sandbox.stopDaemon(third)
                 let leader = try await guide.leader
-                let answer = try guide.run(guide.command("Removing a Node", 1, containing: "/raft/remove-peer"), on: leader)
+                let answer = try guide.request("/raft/remove-peer", json: "{\"id\":\"node3\"}", on: leader)
                 try hold(try Shell.jq(".status", answer) == "peer removed", answer)
                 try await sandbox.wait("the slots of node3 to go", seconds: 30) {
                     let slots = Shell.run("curl -s http://127.0.0.1:\(leader.apiPort)/cluster/replication").output
@@ -101,10 +101,9 @@ extension ScenarioTests.GuideProcedures {
             let wiped = Shell.run("rm -rf '\(sandbox.layout.root(node))/raft'")
             try hold(wiped.status == 0, "\(wiped)")
             try sandbox.startDaemon(node)
-            let add = try guide.command("Adding a Node", 0, containing: "/raft/add-peer")
             let leader = try await guide.leader
             try await sandbox.wait("\(node.name) to be added again", seconds: 30) {
-                try Shell.jq(".status", guide.run(add, on: leader)) == "peer added"
+                try guide.addPeer(node, on: leader)
             }
             try await sandbox.settled()
         }

@@ -23,7 +23,7 @@ struct GuideCluster: Sendable {
         var text = lines[from..<to].joined(separator: "\n") + "\n"
         text.replace("name: node1", with: "name: \(name ?? machine.name)")
         text.replace("address: 10.0.1.1", with: "address: \(machine.address)")
-        text.replace("bootstrap: true  # ONLY on first node", with: "bootstrap: \(bootstrap)")
+        text.replace("bootstrap: true", with: "bootstrap: \(bootstrap)")
         // GD1: the guide asks other machines' API by their names.
         text.replace("bind_address: 127.0.0.1", with: "bind_address: [127.0.0.1, \(machine.address)]")
         return text + extra

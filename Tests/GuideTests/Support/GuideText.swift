@@ -38,10 +38,9 @@ struct GuideBlock: Sendable, Hashable {
     }
 }
 
-/// docs/operations-guide.md, which equals the original where that is present.
+/// The original operations guide, which is not part of the repository. Its procedures must keep working.
 enum GuideText {
     static let machineFolder = PackageTree.root + "/Tests/GuideTests/Machine"
-    static let copy = Command.text(PackageTree.root + "/docs/operations-guide.md")
     static let original = Command.text(PackageTree.root + "/../shared/operations-guide.md")
 
     /// Every bash block, in the guide's order.
@@ -50,7 +49,7 @@ enum GuideText {
         var counts: [String: Int] = [:]
         var (chapter, section) = ("", "")
         var open: (line: Int, lines: [Substring])?
-        for (index, line) in copy.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+        for (index, line) in original.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             if line == "```", let done = open {
                 let title = section.isEmpty ? chapter : "\(chapter) / \(section)"
                 counts[title, default: 0] += 1

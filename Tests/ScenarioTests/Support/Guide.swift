@@ -3,7 +3,7 @@ import PostgresControl
 
 /// The guide's procedures on a sandbox: its `curl` and `pgbastion` lines run as written, by bash.
 ///
-/// Substituted are only addresses (`127.0.0.1:8080`, `10.0.1.N:8300`), the token's value, and the file paths of the sandbox.
+/// Substituted are only addresses (`127.0.0.1:8080`, `10.0.1.N:8300`) and the file paths of the sandbox.
 struct Guide: Sendable {
     let sandbox: Sandbox
 
@@ -14,7 +14,6 @@ struct Guide: Sendable {
         for other in sandbox.layout.nodes {
             text.replace("10.0.1.\(other.number):8300", with: "127.0.0.1:\(other.raftPort)")
         }
-        text.replace("your-secure-token-here", with: sandbox.layout.token)
         // The guide's reader sits at a terminal and answers the question.
         if text.hasPrefix("pgbastion ") { text = "printf 'y\\n' | script -qec '\(text)' /dev/null" }
         let result = Shell.run(
@@ -32,6 +31,18 @@ struct Guide: Sendable {
         let commands = try GuideText.commands(section)
         try hold(number < commands.count && commands[number].contains(text), "\(section): \(commands)")
         return commands[number]
+    }
+
+    /// The body of the answer to a request on one of the guide's routes: a POST of `json`, or else a GET.
+    func request(_ path: String, json: String? = nil, on node: SandboxNode) throws -> String {
+        let body = json.map { "--oauth2-bearer \"$AUTH_TOKEN\" --json '\($0)'" } ?? ""
+        return try run("curl --silent \(body) http://127.0.0.1:\(node.apiPort)\(path)", on: node)
+    }
+
+    /// Whether `/raft/add-peer` on `node` accepted the peer.
+    func addPeer(_ peer: SandboxNode, on node: SandboxNode) throws -> Bool {
+        let json = "{\"id\":\"\(peer.name)\",\"address\":\"127.0.0.1:\(peer.raftPort)\"}"
+        return try Shell.jq(".status", request("/raft/add-peer", json: json, on: node)) == "peer added"
     }
 
     var leader: SandboxNode {

@@ -1,18 +1,10 @@
 import FoundationEssentials
 import Glibc
+import Testing
 
-/// The bash blocks of docs/operations-guide.md, per section.
+/// The bash blocks of the original operations guide, which is not part of the repository.
 enum GuideText {
-    /// Section title -> its blocks in order.
-    static let sections: [String: [String]] = {
-        let guide = Shell.text(PackageTree.root + "/docs/operations-guide.md")
-        return Dictionary(uniqueKeysWithValues: titles.map { ($0, blocks(section($0, of: guide))) })
-    }()
-
-    static let titles = [
-        "Adding a Node", "Cluster Bootstrap", "Graceful Switchover", "Manual Failover", "Pausing Auto-Failover", "Removing a Node",
-    ]
-    /// The guide itself, where it lies beside the repository.
+    /// Empty where the guide is absent.
     static let original = Shell.text(PackageTree.root + "/../shared/operations-guide.md")
 
     /// The text between the heading of a section and the next heading of that level.
@@ -46,7 +38,8 @@ enum GuideText {
     ///
     /// Of `watch -n1 'COMMAND'` it is COMMAND: what is watched, once.
     static func commands(_ title: String) throws -> [String] {
-        guard let blocks = sections[title], !blocks.isEmpty else { throw ScenarioFailure("the guide has no section \(title)") }
+        let blocks = Self.blocks(section(title, of: original))
+        guard !blocks.isEmpty else { throw ScenarioFailure("the guide has no section \(title)") }
         var commands: [String] = []
         for block in blocks {
             var open = ""
@@ -67,4 +60,8 @@ enum GuideText {
         else { return command }
         return String(command[command.index(after: first)..<last])
     }
+}
+
+extension Trait where Self == ConditionTrait {
+    static var needsOriginalGuide: Self { .disabled(if: GuideText.original.isEmpty, "../shared/operations-guide.md is absent") }
 }

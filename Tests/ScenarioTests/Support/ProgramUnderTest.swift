@@ -14,7 +14,7 @@ struct ProgramUnderTest: SuiteTrait, TestScoping {
     func provideScope(
         for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
     ) async throws {
-        _ = GuideText.sections
+        _ = GuideText.original
         let source = try ProgramUnderTest.source()
         try Data(contentsOf: URL(filePath: source)).write(to: URL(filePath: ProgramUnderTest.copy))
         chmod(ProgramUnderTest.copy, 0o755)
