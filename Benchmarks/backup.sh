@@ -1,8 +1,10 @@
 #!/bin/bash
-# Times `pgbastion backup` on a sandbox beside the backup script of the operations guide: backup.sh PROGRAM [ROUNDS]
+# Times `pgbastion backup` on a sandbox beside the script that baseline.sh prints: backup.sh PROGRAM [ROUNDS]
 set -euo pipefail
 program=$(realpath "$1")
 rounds=${2:-9}
+export BASELINE=${BASELINE-$("$(dirname "$0")/baseline.sh")}
+[ -n "$BASELINE" ] || { echo "skipped: ../shared/operations-guide.md is absent"; exit 0; }
 if [ "$(id -u)" = 0 ]; then
     copy=$(mktemp -d /tmp/pgbastion-bench-XXXXXX)
     install -m 0755 "$program" "$0" "$copy/"
@@ -26,16 +28,7 @@ export PGBASTION_CONFIG=$config
 "$program" wait healthy --timeout 60s >/dev/null
 raft=$(awk '/data_dir: .*raft$/ { print $2; exit }' "$config")
 
-# The script of the guide, "Automated Backup Script".
-guide() {
-    local dir=$work/guide/$(date +%Y%m%d-%H%M%S-%N)
-    mkdir -p "$dir"
-    cp -a "$raft" "$dir/"
-    cp "$config" "$dir/"
-    (cd "$dir" && sha256sum -b raft/* >checksums.sha256 2>/dev/null || true)
-    tar -czf "$dir.tar.gz" -C "$work/guide" "$(basename "$dir")"
-    rm -rf "$dir"
-}
+guide() { bash -c "$BASELINE" baseline "$work/guide" "$raft" "$config" >/dev/null; }
 ours() { "$program" backup create --quiet --no-prune --dir "$work/ours/$1"; }
 
 # A backup is named after its second, so two of one directory in one second would wait: each begins in a second and a directory of
@@ -60,7 +53,7 @@ ratio=$(awk '{ print $2 / $1 }' "$work/pairs" | sort -n | awk '{ a[NR] = $1 } EN
 read -r g gmin < <(column 1; echo)
 read -r o omin < <(column 2; echo)
 echo "load $(cut -d' ' -f1-3 /proc/loadavg) on $(nproc) processors, $rounds pairs in turn"
-echo "small state, three nodes: guide $g ms (least $gmin), pgbastion $o ms (least $omin), $ratio x, archive $size bytes, verified"
+echo "small state, three nodes: cp and tar $g ms (least $gmin), pgbastion $o ms (least $omin), $ratio x, archive $size bytes, verified"
 
 # Every daemon gone: one node restored, started, until it leads the new cluster.
 name=$(awk '/^cluster:/ { inside = 1 } inside && /name:/ { print $2; exit }' "$config")

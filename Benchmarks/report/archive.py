@@ -1,4 +1,4 @@
-"""Backups of large states: the archive's own code in a test, beside the script of the operations guide."""
+"""Backups of large states: the archive's own code in a test, beside cp and tar."""
 
 import re
 
@@ -9,8 +9,8 @@ TITLE = "Large states"
 SECONDS = 900
 # The test is run by whoever built it.
 KEEPS_USER = True
-METHOD = """Synthetic states of history entries of 107 bytes, archived and verified in full by the archive's own code in a test; beside it the
-guide's script on the same bytes."""
+METHOD = """Synthetic states of history entries of 107 bytes, archived and verified in full by the archive's own code in a test; beside it
+cp and tar on the same bytes."""
 LINE = re.compile(
     r"guide (\d+) ms \(processor (\d+) ms\); archive (\d+) ms \(processor (\d+) ms\), verify (\d+) ms \(processor (\d+) ms\) "
     r"\((\d+) MB of state .* peak (\d+) MiB")
@@ -19,7 +19,7 @@ LINE = re.compile(
 def measure(context):
     if not context.tests.exists():
         raise Failure(f"{context.tests} is missing: `make build` builds it")
-    points, rate = {"pgbastion": [], "the guide's script": []}, None
+    points, rate = {"pgbastion": [], "cp and tar": []}, None
     for mebibytes in (4, 16) if context.is_quick else (64, 256, 1024):
         context.say(f"{mebibytes} MiB")
         answer = run(
@@ -30,11 +30,11 @@ def measure(context):
             raise Failure(f"the test said nothing of its times: {answer[-300:]}")
         script, script_used, archive, archive_used, verify, verify_used, rate, peak = map(int, found.groups())
         points["pgbastion"].append((mebibytes, (archive + verify) / 1000))
-        points["the guide's script"].append((mebibytes, script / 1000))
+        points["cp and tar"].append((mebibytes, script / 1000))
     name = f"state of {mebibytes:,} MiB"
     rows = [
-        row(f"{name}, s", "", (archive + verify) / 1000, {"the guide's script": script / 1000}, 1.0, 0.5, "ratio"),
-        row(f"{name}, processor time, s", "", (archive_used + verify_used) / 1000, {"the guide's script": script_used / 1000}),
+        row(f"{name}, s", "", (archive + verify) / 1000, {"cp and tar": script / 1000}, 1.0, 0.5, "ratio"),
+        row(f"{name}, processor time, s", "", (archive_used + verify_used) / 1000, {"cp and tar": script_used / 1000}),
         row(f"{name}, memory, MiB", "", peak, None, 128, 64),
         row("full verification, MB of state for a second of processor time", "", rate, None, 300, higher=True),
     ]

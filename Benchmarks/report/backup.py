@@ -1,5 +1,7 @@
-"""Backups of the cluster's state beside the script of the operations guide, and the way back from one."""
+"""Backups of the cluster's state beside a script with cp and tar, and the way back from one."""
 
+import pathlib
+import subprocess
 import time
 
 from figures import row
@@ -9,19 +11,11 @@ from processes import Failure, kill, run, wait
 
 TITLE = "Backup and restore"
 SECONDS = 600
-METHOD = """Three nodes after {entries} entries of the log. The rival is the script of the [operations guide](operations-guide.md): `cp -a`,
+METHOD = """Three nodes after {entries} entries of the log. The rival is a shell script: `cp -a`,
 `sha256sum` and `tar -czf` of the Raft directory, which verifies nothing; `pgbastion backup` verifies in full. They take turns. Restore: from
 nothing but the archive until the first node leads the new cluster."""
-SCRIPT = """
-set -e
-dir=$1/$(date +%Y%m%d-%H%M%S-%N)
-mkdir -p "$dir"
-cp -a "$2" "$dir/"
-cp "$3" "$dir/"
-(cd "$dir" && sha256sum -b raft/* >checksums.sha256 2>/dev/null || true)
-tar -czf "$dir.tar.gz" -C "$1" "$(basename "$dir")"
-rm -rf "$dir"
-"""
+# Read on import, before the measurement changes its user. Empty where the original operations guide is absent.
+SCRIPT = subprocess.check_output([pathlib.Path(__file__).resolve().parent.parent / "baseline.sh"], text=True)
 
 
 def measure(context):
@@ -32,16 +26,17 @@ def measure(context):
     for lane in lanes:
         lane.close()
     ours, theirs = [], []
-    context.say("backups")
+    context.say("backups" if SCRIPT else "backups; the comparison is skipped: ../shared/operations-guide.md is absent")
     for number in range(3 * context.rounds + 1):
-        theirs.append(guide(context.folder / "guide", cluster))
+        if SCRIPT:
+            theirs.append(guide(context.folder / f"guide{number}", cluster))
         ours.append(create(context.folder / f"backup{number}", cluster))
     context.say("restore")
     entries = cluster.state()["raft"]["last_log_index"]
     restored = restore(context, cluster, context.folder / f"backup{number}")
     # The first pair finds nothing in memory, and does not count.
     rows = [
-        row("backup of a small state, ms", "", ours[1:], {"the guide's script": theirs[1:]}, 1.0, 0.3, "ratio"),
+        row("backup of a small state, ms", "", ours[1:], {"cp and tar": theirs[1:] or None}, 1.0, 0.3, "ratio"),
         row("restore to the first leader, s", "", restored, None, 5, 1),
     ]
     return {"rows": rows, "method": METHOD.format(entries=f"{entries:,}")}
