@@ -65,8 +65,8 @@ help:
 	@echo "make simulate   whole clusters under faults: SEEDS=5000, or SEED=n for one"
 	@echo "make fuzz       damaged input, FUZZ_ROUNDS=200000 per test"
 	@echo "make bench-report  pgbastion beside Patroni, etcd, HAProxy, PgBouncer and pg_auto_failover; writes docs/performance.md: SECTIONS=\"consensus\", ROUNDS=3"
-	@echo "make bench      the benchmarks; make bench-backup: backups beside the guide's script; make bench-cli: the client"
-	@echo "make guide      every bash block of the operations guide as written, on machines made of namespaces (as root)"
+	@echo "make bench      the benchmarks; make bench-backup: backups beside cp and tar; make bench-cli: the client"
+	@echo "make guide      compatibility: every bash block of ../shared/operations-guide.md, if that file exists (as root)"
 	@echo "make chaos      random faults on three machines under load, each healed within a minute: MINUTES=10, SEED=n (as root)"
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
@@ -76,7 +76,7 @@ help:
 	@echo "make conformance  schemathesis against the API: EXAMPLES=20 per operation"
 	@echo "make deb        the Debian packages pgbastion and pgbastion-dbgsym, in $(RESULTS); make tarball for other systems"
 	@echo "make test-deb   the packages, the image and docs/first-hour.md on machines that install them (as root)"
-	@echo "make install    release build into PREFIX=/usr/local, with unit, user, manual pages and completions"
+	@echo "make install    release build into PREFIX=/usr/local, with unit, user, manual, man pages and completions"
 	@echo "make clean      remove what was built"
 
 # Idempotent, and silent when nothing is missing. Debian would create and start a cluster of its own on port 5432
@@ -146,7 +146,7 @@ test-program: lab-package
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/consumers.py $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@Tests/run.sh "conformance of the API, in short" bash Tests/Conformance/run.sh $(PROGRAM) 1
-	@Tests/run.sh "the Debian package: contents, dependencies, lintian" bash Tests/Packages/package.sh $(INSTALL_BUILD)
+	@Tests/run.sh "the Debian package: contents, manual, quoted commands, lintian" bash Tests/Packages/package.sh $(INSTALL_BUILD)
 	@Tests/run.sh "random faults on three machines, in short (as root)" \
 		$(AS_ROOT) env PATH="$$PATH" PGBASTION_BINARY="$$PGBASTION_BINARY" python3 Tests/Chaos/chaos.py --minutes 2 --seed 1
 	@Tests/run.sh "disaster recovery, in short (as root)" $(RUN_RECOVERY) --short --jobs 3
@@ -156,7 +156,7 @@ test-parts:
 		nice -n 10 $(RUN_TESTS) --skip '^ScenarioTests\.' --skip '$(IO_TESTS)' --skip '$(ROOT_TESTS)'
 	@Tests/run.sh "adapters: sockets, files, processes, PostgreSQL" \
 		Tests/apart.sh $(RUN_TESTS) --no-parallel --filter '$(IO_TESTS)'
-	@Tests/run.sh "the virtual IP and the operations guide: hosts in namespaces (as root)" \
+	@Tests/run.sh "the virtual IP and the original operations guide: hosts in namespaces (as root)" \
 		$(AS_ROOT) env PATH="$$PATH" SWIFT_BACKTRACE=enable=no PGBASTION_BINARY="$$PGBASTION_BINARY" \
 		$(RUN_TESTS) --no-parallel --filter '$(ROOT_TESTS)'
 
@@ -166,10 +166,10 @@ test-scenarios:
 begin:
 	@Tests/run.sh --begin
 
-# The operations guide, block by block, with a table at the end: which test ran it, and how it ended.
+# The original operations guide, block by block, with a table at the end: which test ran it, and how it ended.
 guide: export PGBASTION_BINARY = $(CURDIR)/$(PROGRAM)
 guide: setup program tests
-	@Tests/run.sh "the operations guide" $(AS_ROOT) env PATH="$$PATH" SWIFT_BACKTRACE=enable=no PGBASTION_BINARY="$$PGBASTION_BINARY" \
+	@Tests/run.sh "the original operations guide" $(AS_ROOT) env PATH="$$PATH" SWIFT_BACKTRACE=enable=no PGBASTION_BINARY="$$PGBASTION_BINARY" \
 		$(RUN_TESTS) --no-parallel --filter '^GuideTests\.'
 
 # The seed is printed, and gives the same faults again.
@@ -270,7 +270,7 @@ bench-report: setup program $(if $(SECTIONS),$(filter tests,$(SECTIONS:archive=t
 	sh Benchmarks/report/install.sh
 	$(AS_ROOT) env PATH="$$PATH" python3 Benchmarks/report $(if $(QUICK),--quick) --rounds $(ROUNDS) $(SECTIONS)
 
-# `pgbastion backup` and `verify` beside the script of the operations guide, small and large states.
+# `pgbastion backup` and `verify` beside cp and tar, small and large states.
 bench-backup: setup program tests
 	bash Benchmarks/backup.sh $(PROGRAM)
 	PGBASTION_BENCHMARK_BYTES=$${PGBASTION_BENCHMARK_BYTES:-1073741824} \
@@ -314,6 +314,7 @@ install: $(if $(BUILT),,program)
 	install -m 0644 packaging/needrestart.conf packaging/pgbastion.yaml.example $(DESTDIR)$(PREFIX)/share/pgbastion/
 	install -d $(DESTDIR)$(PREFIX)/share/pgbastion/runbooks
 	install -m 0644 runbooks/*.yaml $(DESTDIR)$(PREFIX)/share/pgbastion/runbooks/
+	packaging/manual.sh $(DESTDIR)$(PREFIX)/share/doc/pgbastion
 	install -d $(DESTDIR)$(PREFIX)/share/man/man5 $(DESTDIR)$(PREFIX)/share/man/man7 $(DESTDIR)$(PREFIX)/share/man/man8
 	for section in 5 7 8; do \
 		install -m 0644 docs/man/*.$$section $(DESTDIR)$(PREFIX)/share/man/man$$section/ || exit 1; \

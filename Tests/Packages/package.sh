@@ -35,12 +35,15 @@ grep -q '^ExecStart=/usr/bin/pgbastion serve$' "$results/all/lib/systemd/system/
 ! grep -rEn 'deb-systemd-invoke|invoke-rc.d|service |systemctl [a-z -]*(start|stop|kill|enable)' "$results/all/DEBIAN" |
     grep -v 'echo ' || fail "a script of the package starts or stops something"
 
+"$source/Tests/Packages/manual.py" "$results/all/usr/share/doc/pgbastion" || fail "its manual is incomplete"
+"$source/Tests/Packages/quoted.py" "$results/all" || fail "a page, runbook or message quotes a command or path that it does not have"
+
 commit=$(cut -d ' ' -f 1 "$build/pgbastion.stamp" | head -n 1)
 version=$("$results/all/usr/bin/pgbastion" version)
 [[ $version == "pgbastion "*" (commit $commit, built 20"*")" ]] || fail "it says: $version; built from $commit"
 identity=$(readelf -n "$results/all/usr/bin/pgbastion" | sed -n 's/.*Build ID: \(..\)\(.*\)/\1\/\2/p')
 [ -e "$results/symbols/usr/lib/debug/.build-id/$identity.debug" ] || fail "the symbols are of another program than $identity"
 
-# The manual is looked at by tests of its own, and here by `make test-deb`: it would take half of the time.
+# The man pages are looked at by tests of their own, and here by `make test-deb`: they would take half of the time.
 lintian --allow-root --dont-check-part documentation/manual --fail-on error,warning "$package" || fail "lintian has something to say"
 echo "ok: $version; $(du -h "$package" | cut -f 1), needs $needs"
