@@ -13,7 +13,7 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     case applySettings(ManagedSettings)
     /// Make the service roles (replication, rewind) with these passwords if they are missing. Primary only.
     case ensureRoles
-    /// Member slots: create those missing, drop those of `drop`; on a replica advance them to the replayed position (AG20).
+    /// Member slots: create those missing, and drop those of `drop` (AG20).
     case ensureSlots(keep: [String], drop: [String])
     /// AG26, on a running replica: bring its logical slots to where those of `primary` are. The outcome says how each one stands.
     /// `coveredBy`: the slot on the primary through which this replica's WAL comes.
@@ -24,11 +24,11 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     case dropCopies([String])
     /// After a switchover: what the consumers had confirmed to the old primary when it ended. Primary only.
     case advanceSlots([String: LSN])
-    /// After a failover: go on behind everything that a consumer may have had from the old primary. Primary only.
+    /// After a failover: advance WAL by at least `walGapStepBytes`. Primary only.
     case leaveGap
     /// Make the slots of the configuration that are missing. Primary only.
     case keepSlots([PermanentSlot])
-    /// Move unused physical slots of the primary on to these positions, never back.
+    /// Advance inactive physical slots to these positions, never back; missing ones are created.
     case moveSlots([String: LSN])
     /// SE3: forget the upstream, reload, wait until no receiver runs; the outcome is the position reached.
     case stopReceiver(ManagedSettings)
@@ -91,6 +91,7 @@ package struct ManagedSettings: Sendable, Codable, Hashable {
     /// AG26: logical slots are carried to the replicas. nil: nobody knows yet, and what the file says stays.
     package var carriesSlots: Bool?
     /// AG26: slots of the replicas that consumers of changes must not overtake; for PostgreSQL 17 and later.
+    /// Empty on a cascading replica, which turns slot synchronization off.
     package var awaitedSlots: [String]?
     package init(
         upstream: PostgresEndpoint?, slot: String?, applicationName: String, synchronousStandbyNames: String,

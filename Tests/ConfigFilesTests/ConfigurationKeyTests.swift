@@ -5,11 +5,11 @@ import Testing
 
 /// The keys of the guide, rows K01 to K15 of the acceptance table.
 @Suite struct ConfigurationKeyTests {
-    @Test func `both blocks of the guide load verbatim`() throws {
+    @Test func `the files of a first and a second node load`() throws {
         let first = try loaded(GuideExamples.firstNode)
         #expect(first.configuration.node.name.rawValue == "node1")
         #expect(first.configuration.raft.bootstrap)
-        #expect(first.configuration.api.authToken == Secret("your-secure-token-here"))
+        #expect(first.configuration.api.authToken == Secret("example-token"))
         #expect(first.configuration.postgresql?.connection.host == "/var/run/postgresql")
         #expect(first.warnings.isEmpty)
         let second = try loaded(GuideExamples.secondNode)

@@ -1,44 +1,41 @@
-/// The two configuration blocks of the operations guide, word for word.
+/// Configuration files with the keys that the original operations guide uses. `GuideTests` loads that guide's own files.
 enum GuideExamples {
     static let firstNode = """
         version: 1
-        node:
-          name: node1
-          address: 10.0.1.1
-
-        raft:
-          data_dir: /var/lib/pgbastion/raft
-          bind_port: 8300
-          bootstrap: true  # ONLY on first node
-
-        proxy:
-          primary_port: 5432
-          replica_port: 5433
 
         api:
-          port: 8080
+          auth_token: "example-token"
           bind_address: 127.0.0.1
-          auth_token: "your-secure-token-here"
+          port: 8080
+
+        node:
+          address: 192.0.2.11
+          name: node1
 
         postgresql:
-          bin_dir: /usr/lib/postgresql/16/bin
+          connect_dsn: "dbname=postgres host=/var/run/postgresql"
           data_dir: /var/lib/postgresql/16/main
-          connect_dsn: "host=/var/run/postgresql dbname=postgres"
+          bin_dir: /usr/lib/postgresql/16/bin
+
+        proxy:
+          replica_port: 5433
+          primary_port: 5432
+
+        raft:
+          bootstrap: true  # creates the cluster
+          bind_port: 8301
+          data_dir: /srv/pgbastion/raft
 
         """
 
+    /// Without a `postgresql` section: a witness.
     static let secondNode = """
         version: 1
-        node:
-          name: node2
-          address: 10.0.1.2
-
+        node: {address: 192.0.2.12, name: node2}
         raft:
-          data_dir: /var/lib/pgbastion/raft
-          bind_port: 8300
-          bootstrap: false  # Not a bootstrap node
-
-        # ... rest of config same as node1
+          bootstrap: false
+          data_dir: /srv/pgbastion/raft
+        # The other keys keep their defaults.
 
         """
 

@@ -830,7 +830,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Certificate api of n1 ends within 14 days"
-              description: "Replace the file and run `pgbastion reload`."
+              description: "Replace the file and run `pgbastion config reload`."
 
   - name: "PGBastionCertificateExpiry 2: quiet"
     interval: 1m

@@ -268,7 +268,7 @@ groups:
           severity: warning
         annotations:
           summary: "Certificate {{ $labels.certificate }} of {{ $labels.instance }} ends within 14 days"
-          description: "Replace the file and run `pgbastion reload`."
+          description: "Replace the file and run `pgbastion config reload`."
 
       - alert: PGBastionVersionSkew
         expr: count by (cluster) (count by (cluster, version) (pgbastion_build_info)) > 1
