@@ -230,15 +230,6 @@ enum DurableFiles {
         return (files, directories)
     }
 
-    static func removeTree(_ path: String) throws(BastionError) {
-        guard exists(path) else { return }
-        do {
-            try FileManager.default.removeItem(atPath: path)
-        } catch {
-            throw BastionError(.io, "could not remove \"\(path)\"", detail: "\(error)")
-        }
-    }
-
     static func copy(_ from: String, to target: String) throws(BastionError) {
         guard unlink(target) == 0 || errno == ENOENT else { throw failure("could not replace", target) }
         do {

@@ -146,7 +146,7 @@ actor LogicalSlotCopies {
         for name in names where !present.contains(name) {
             guard let (file, snapshot) = try await read(name, remote), try await hasWAL(from: file.restart) else { continue }
             try updateLedger { $0.isReady[name] = false }
-            try file.unsynced.write(as: name, snapshot: snapshot, to: input.dataDirectory)
+            try file.unsynced.write(as: name, snapshot: snapshot, to: input.dataDirectory, deleter: TreeDeleter(input))
         }
         await remote.close()
     }
@@ -162,7 +162,7 @@ actor LogicalSlotCopies {
             if keepsCopies, isBehind, !(version.syncsSlots && file.isFailover) {
                 try updateLedger { $0.isReady[name] = true }
             } else {
-                try DurableFiles.removeTree(input.dataDirectory + "/pg_replslot/" + name)
+                try TreeDeleter(input).delete(slot: name, dataDirectory: input.dataDirectory, reason: "a logical slot of a former primary")
             }
         }
         try DurableFiles.flushDirectory(input.dataDirectory + "/pg_replslot")

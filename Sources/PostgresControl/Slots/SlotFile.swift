@@ -89,14 +89,14 @@ extension SlotFile {
     }
 
     /// The whole folder appears at once. An existing slot of that name is deleted.
-    func write(as name: String, snapshot: [UInt8]?, to dataDirectory: String) throws(BastionError) {
+    func write(as name: String, snapshot: [UInt8]?, to dataDirectory: String, deleter: TreeDeleter) throws(BastionError) {
         if let snapshot { try DurableFiles.write(snapshot, to: dataDirectory + "/" + snapshotPath) }
         let folder = dataDirectory + "/pg_replslot/" + name
         // PostgreSQL removes a folder of this name at its next start.
-        try DurableFiles.removeTree(folder + ".tmp")
+        try deleter.delete(slot: name + ".tmp", dataDirectory: dataDirectory, reason: "an unfinished copy of a slot")
         if DurableFiles.exists(folder) {
             try DurableFiles.move(folder, to: folder + ".tmp")
-            try DurableFiles.removeTree(folder + ".tmp")
+            try deleter.delete(slot: name + ".tmp", dataDirectory: dataDirectory, reason: "replaced by a new copy of the slot")
         }
         try DurableFiles.makeDirectory(folder + ".tmp")
         try DurableFiles.write(bytes, to: folder + ".tmp/state")
