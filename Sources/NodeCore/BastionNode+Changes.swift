@@ -57,7 +57,7 @@ extension BastionNode {
             let lost = SlotForecast.fates(of: old, on: new, under: primary.token).filter { $0.state != .ready }
             review.steps += lost.map { "note: logical slot \($0.slot) is not ready on \(target): its consumer may have to begin anew" }
         }
-        if answers(primary) { review.steps.append("note: \(primary.node) serves; `pgbastion switchover` moves without cutting sessions") }
+        if answers(primary) { review.steps.append("note: \(primary.node) serves; `pgbastion switchover` is lossless and shorter") }
     }
 
     /// Whom a failover without a target will most likely take: who has the most, before those who would have to be waited for.

@@ -130,7 +130,7 @@ struct MachineInspection {
     private func rollbackCopy() async -> RollbackFacts {
         var facts = RollbackFacts()
         let beside = DaemonEntry.ownProgram() + ".backup"
-        facts.path = MachineInspection.status(beside) != nil ? beside : "/usr/local/bin/pgbastion.backup"
+        facts.path = [beside, "/usr/local/bin/pgbastion.backup"].first { MachineInspection.status($0) != nil } ?? beside
         facts.exists = MachineInspection.status(facts.path) != nil
         guard facts.exists, let text = await OutsideProgram.output(facts.path, ["--version"]) else { return facts }
         // `pgbastion 1.2.0 (commit ...`

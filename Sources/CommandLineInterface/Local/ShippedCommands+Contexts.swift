@@ -6,11 +6,11 @@ extension OperationDefinition {
     package static let contextCommands = [contextList, contextUse, contextAdd, contextRemove]
 
     package static let contextList = OperationDefinition.local(
-        "context.list", "list the clusters that have names on this machine",
+        "context.list", "list the saved cluster contexts",
         examples: ["pgbastion context list"])
 
     package static let contextUse = OperationDefinition.local(
-        "context.use", "send commands to this cluster from now on",
+        "context.use", "select the default cluster context",
         discussion:
             "Without a name, commands go to the daemon of this machine again. --context and --addr have precedence.",
         parameters: [
@@ -19,7 +19,7 @@ extension OperationDefinition {
         examples: ["pgbastion context use prod", "pgbastion context use"], errorCodes: [.notFound])
 
     package static let contextAdd = OperationDefinition.local(
-        "context.add", "give a cluster a name",
+        "context.add", "save a cluster's address as a context",
         discussion:
             "Kept in $XDG_CONFIG_HOME/pgbastion/contexts.yaml. In a protected context every command that interrupts or\n"
             + "destroys something asks for the typed name of the cluster.\n\n"
@@ -50,7 +50,7 @@ extension OperationDefinition {
         errorCodes: [.preconditionFailed, .notConfirmed, .unavailable])
 
     package static let contextRemove = OperationDefinition.local(
-        "context.remove", "forget the name of a cluster",
+        "context.remove", "remove a cluster context",
         parameters: [ParameterDefinition(name: "name", kind: .text, help: "context", isRequired: true, position: 0)],
         examples: ["pgbastion context remove prod"], errorCodes: [.notFound])
 }

@@ -66,7 +66,7 @@ extension OperationDefinition {
         parameters: sandboxPrograms, examples: ["pgbastion sandbox demo"])
 
     package static let sandboxMeasure = OperationDefinition.local(
-        "sandbox.measure", "measure how long clients cannot write, per event",
+        "sandbox.measure", "measure write downtime for each kind of failure",
         discussion: "Medians over several rounds on a real cluster of three nodes; ends with 1 when one is over its limit.",
         parameters: [ParameterDefinition(name: "rounds", kind: .integer, help: "rounds", defaultText: "5")] + sandboxPrograms,
         examples: ["pgbastion sandbox measure --rounds 5"])

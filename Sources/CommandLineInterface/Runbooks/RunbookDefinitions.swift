@@ -13,7 +13,7 @@ extension OperationDefinition {
         name: "name", kind: .text, help: "name of the runbook", isRequired: true, position: 0, example: "switchover")
 
     package static let runbookList = OperationDefinition.local(
-        "runbook.list", "list the runbooks there are",
+        "runbook.list", "list the available runbooks",
         discussion: """
             Looks into --dir, /etc/pgbastion/runbooks.d, the directory of the shipped ones, and runbooks/ where the command is
             run. The first file of a name wins; one that hides another is marked.
@@ -30,7 +30,7 @@ extension OperationDefinition {
         examples: ["pgbastion runbook docs switchover > switchover.md"], risk: .reads, errorCodes: [.notFound, .invalidData])
 
     package static let runbookLint = OperationDefinition.local(
-        "runbook.lint", "look for mistakes in runbooks",
+        "runbook.lint", "check runbooks for errors",
         discussion: """
             Everything that can be known without a cluster, with line and column. Ends with 65 when there are errors; with
             --strict with 2 when there are only warnings. Without FILE every runbook that can be found is checked. Files NAME.test.yaml

@@ -118,7 +118,7 @@ package enum BackupOperations {
         examples: ["pgbastion backup keep latest --note \"before the migration\""])
 
     package static let unkeep = OperationDefinition(
-        name: "backup.unkeep", summary: "let the retention policy decide about a backup again",
+        name: "backup.unkeep", summary: "return a kept backup to the retention policy",
         parameters: [archive(required: true), directory],
         risk: .reversible, scope: .offline, errorCodes: [.notFound, .locked, .io], examples: ["pgbastion backup unkeep latest"])
 

@@ -13,7 +13,7 @@ package enum LeaderOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "leader", summary: "print the name of the leader", errorCodes: [.noLeader],
+        name: "leader", summary: "print the name of the Raft leader", errorCodes: [.noLeader],
         examples: ["pgbastion leader"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {

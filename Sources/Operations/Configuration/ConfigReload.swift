@@ -38,7 +38,7 @@ package enum ConfigReloadOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "config.reload", summary: "read the configuration file again",
+        name: "config.reload", summary: "reload the configuration file",
         discussion: """
             As SIGHUP: applies log.*, api.auth_token, certificates, failover.*, postgresql.health_* and backup.*, and lists what \
             waits for a restart. An invalid file leaves everything as it was. Without a node it is the one that answers.

@@ -13,7 +13,7 @@ package enum DoctorOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "doctor", summary: "look for everything that can be wrong",
+        name: "doctor", summary: "diagnose the node and the cluster",
         discussion: """
             Each check ends as ok, fail, or skipped with the reason; what could not be found out is never ok. Exits 0 when \
             nothing failed, else 2. Failed checks of severity info do not count. Without a daemon the part about this machine \

@@ -62,7 +62,7 @@ package enum AuditVerifyOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "audit.verify", summary: "check that the record of decisions is whole",
+        name: "audit.verify", summary: "verify the integrity of the audit log",
         discussion: "Every line carries the hash of the one before it. The last 512 lines are kept.",
         errorCodes: [.integrity], examples: ["pgbastion audit verify"])
 

@@ -7,7 +7,7 @@ package enum PeerPromoteOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "peer.promote", summary: "make a learner a voter",
+        name: "peer.promote", summary: "promote a Raft learner to a voter",
         parameters: [
             ParameterDefinition(
                 name: "name", kind: .nodeName, help: "name of the learner", isRequired: true, position: 0,

@@ -12,7 +12,7 @@ package enum NodeDrainOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "node.drain", summary: "take a node out of routing and let its sessions end",
+        name: "node.drain", summary: "stop routing to a node and wait for its sessions to end",
         discussion: """
             No proxy leads new sessions to the node from now on, and it is no candidate. Idle sessions end at once, others when \
             they become idle, all of them after --timeout. It lasts until `node undrain`.

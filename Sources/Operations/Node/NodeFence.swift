@@ -3,7 +3,7 @@ import ClusterModel
 /// `node.fence`: a node may not be writable until `node.unfence`, and that is proven.
 package enum NodeFenceOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
-        name: "node.fence", summary: "forbid a node to be writable, and prove it",
+        name: "node.fence", summary: "fence a node, and verify that it accepts no writes",
         discussion: """
             If it is the primary its lease and its writable server end, and another node is promoted when one can be proven and \
             automatic failover is on. A fenced node follows as a replica, is never promoted, and stays fenced over restarts until \

@@ -12,7 +12,7 @@ package enum NodeRestartHoldOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "node.restart-hold", summary: "promote nobody for a while although the primary's node may be away",
+        name: "node.restart-hold", summary: "suppress failover during a restart of the primary's node",
         discussion: """
             For work on the network or on the daemon of the primary's node. A real failure of that node is failed over only after \
             the hold. If the node is still cut off 10 s before its end, PostgreSQL is stopped there first. Stopping the daemon with \
@@ -61,7 +61,7 @@ package enum NodeRestartHoldOperation: CatalogueOperation {
 /// `node.restart-release`: ends a restart hold before its time.
 package enum NodeRestartReleaseOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
-        name: "node.restart-release", summary: "end a restart hold before its time",
+        name: "node.restart-release", summary: "release a restart hold early",
         parameters: [
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the primary's node", isRequired: true, position: 0, example: "node1")

@@ -12,7 +12,7 @@ package enum NodeRejoinOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "node.rejoin", summary: "get a lost node back into the cluster",
+        name: "node.rejoin", summary: "rejoin a node that lost its state",
         discussion: """
             After its machine or its Raft directory was lost: the stale entry is dropped or its address updated, then the node \
             is added as by `peer add`. PostgreSQL data that still fits is used. A healthy voter at that address is left alone.

@@ -31,7 +31,7 @@ package enum NodeShowOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "node.show", summary: "show everything known of one node",
+        name: "node.show", summary: "show the details of one node",
         parameters: [
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the node; default is the one that answers", position: 0,

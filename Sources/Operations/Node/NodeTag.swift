@@ -9,7 +9,7 @@ package enum NodeTagOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "node.tag", summary: "say whether a node may take over, whom it follows, and what it is used for",
+        name: "node.tag", summary: "set a node's tags for failover, cascading replication and load balancing",
         discussion: """
             TAG=VALUE sets a tag, TAG- takes back what this command set. What is set here wins over node.tags in the node's \
             configuration file. Tags: nofailover, failover_priority, nosync, sync_priority, noloadbalance, clonefrom, \

@@ -8,7 +8,7 @@ package enum StandbyPromoteOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "standby.promote", summary: "end following another cluster and make this one writable",
+        name: "standby.promote", summary: "promote a standby cluster and make it writable",
         discussion: """
             For a cluster with `standby_cluster`. The most advanced node becomes the first primary, on a new timeline, and the others \
             follow it; there is no way back. Writes on the old cluster must have been stopped before, for example with `node fence`: \

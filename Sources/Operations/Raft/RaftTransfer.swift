@@ -23,7 +23,7 @@ package enum RaftTransferOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "raft.transfer", summary: "move leadership to another voter",
+        name: "raft.transfer", summary: "transfer Raft leadership to another voter",
         discussion: "Without NODE the best caught-up voter is taken. The primary stays where it is.",
         parameters: [
             ParameterDefinition(

@@ -86,7 +86,7 @@ package enum RecoveryOperations {
         ], modes: ["bootstrap", "to", "section", "undo"])
 
     package static let raftRecover = OperationDefinition.local(
-        "raft.recover", "go on with one survivor after the majority was lost",
+        "raft.recover", "recover from one survivor after a permanent loss of quorum",
         discussion: """
             Without an option it only looks: what this stopped node knows, whether the other voters answer, which survivor has
             the most of the cluster's state and which the newest PostgreSQL data. Run it on each survivor with -o json and

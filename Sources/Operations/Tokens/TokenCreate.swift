@@ -12,7 +12,7 @@ package enum TokenCreateOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "token.create", summary: "make a named token for the API",
+        name: "token.create", summary: "create a named API token",
         discussion: """
             The value is printed once and kept nowhere: the cluster keeps a digest. `read` may read what \
             `api.protect_reads` closes, `operate` may do everything that is not destructive, `admin` everything. Only an \

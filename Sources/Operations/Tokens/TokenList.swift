@@ -5,7 +5,7 @@ package enum TokenListOperation: CatalogueOperation {
     package struct Input: Codable, Sendable { package init() {} }
 
     package static let definition = OperationDefinition(
-        name: "token.list", summary: "list the named tokens of the API",
+        name: "token.list", summary: "list the named API tokens",
         discussion: "Values are kept nowhere and cannot be shown. `api.auth_token` is not listed: it is each node's own.",
         examples: ["pgbastion token list"])
 

@@ -3,7 +3,7 @@ import ClusterModel
 /// `token.revoke`: a named token is refused from now on.
 package enum TokenRevokeOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
-        name: "token.revoke", summary: "remove a named token",
+        name: "token.revoke", summary: "revoke a named API token",
         discussion: "Its value is refused at once, on every node.",
         parameters: [TokenName.parameter],
         risk: .disruptive, scope: .leader, isIdempotent: false, errorCodes: [.notFound, .noLeader, .invalidRequest],

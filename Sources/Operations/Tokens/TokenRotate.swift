@@ -3,7 +3,7 @@ import ClusterModel
 /// `token.rotate`: a new value for a named token; the old one is refused from then on.
 package enum TokenRotateOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
-        name: "token.rotate", summary: "give a named token a new value",
+        name: "token.rotate", summary: "rotate the value of a named API token",
         discussion: "The old value is refused at once, on every node. The new one is printed once.",
         parameters: [TokenName.parameter],
         risk: .disruptive, scope: .leader, isIdempotent: false, errorCodes: [.notFound, .noLeader, .invalidRequest],

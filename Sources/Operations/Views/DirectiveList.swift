@@ -8,7 +8,7 @@ package enum DirectiveListOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "directive.list", summary: "list the leader's orders to nodes",
+        name: "directive.list", summary: "list the Raft leader's directives to nodes",
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "only orders to this node", example: "node1"),
             ParameterDefinition(name: "status", kind: .text, help: "only orders in this status", example: "pending"),

@@ -3,7 +3,7 @@ import ClusterModel
 /// `directive.show`: one order of the leader to a node.
 package enum DirectiveShowOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
-        name: "directive.show", summary: "show one of the leader's orders to nodes",
+        name: "directive.show", summary: "show one directive",
         parameters: [.directiveID],
         errorCodes: [.notFound], examples: ["pgbastion directive show d-17"])
 
@@ -24,7 +24,7 @@ package enum DirectiveCancelOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "directive.cancel", summary: "take back an order that no node has begun",
+        name: "directive.cancel", summary: "cancel a directive that has not started",
         parameters: [.directiveID],
         risk: .disruptive, scope: .leader, checks: ["directive.pending"],
         errorCodes: [.preconditionFailed, .notFound, .noLeader], examples: ["pgbastion directive cancel d-17 --yes"])

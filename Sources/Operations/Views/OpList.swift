@@ -19,7 +19,7 @@ package enum OpListOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "op.list", summary: "list operations that run and that ran", examples: ["pgbastion op list"],
+        name: "op.list", summary: "list running and finished operations", examples: ["pgbastion op list"],
         aliases: ["ops"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {

@@ -71,7 +71,7 @@ package enum PlanListOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "plan.list", summary: "list changes that were planned with --at", examples: ["pgbastion plan list"], aliases: ["plans"])
+        name: "plan.list", summary: "list operations scheduled with --at", examples: ["pgbastion plan list"], aliases: ["plans"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         Output(plans: await context.gateway.view().planRows)
@@ -90,7 +90,7 @@ package enum PlanCancelOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "plan.cancel", summary: "take back a planned change",
+        name: "plan.cancel", summary: "cancel a scheduled operation",
         discussion: "Of a restart of several servers those that are left are not restarted any more.",
         parameters: [
             ParameterDefinition(name: "id", kind: .text, help: "id of the plan", isRequired: true, position: 0, example: "plan-48231")

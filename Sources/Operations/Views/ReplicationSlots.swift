@@ -48,7 +48,7 @@ package enum SlotDropOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "slot.drop", summary: "drop a replication slot that nobody needs",
+        name: "slot.drop", summary: "drop an unused replication slot",
         parameters: [
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the node that has the slot", isRequired: true, position: 0, example: "node1"),
