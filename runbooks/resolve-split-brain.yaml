@@ -5,9 +5,9 @@ metadata:
   title: Keep one of two writable servers and clone the other again
   guide: "#split-brain-detection"
   description: >-
-    Transactions that only the other server has are lost to the cluster. Its data directory is kept, so that rows can be recovered
-    manually. Compare timelines and LSNs before choosing. A guard stops a second primary by itself, so a split brain lasts only in a
-    cluster that was restored or recovered while two servers were writable.
+    Transactions that only the other server has are lost to the cluster. A rewind keeps its diverged WAL and a clone its data
+    directory; copy the directory first if you need its rows. Compare timelines and LSNs before choosing. A guard stops a second
+    primary by itself, so a split brain lasts only in a cluster that was restored or recovered while two servers were writable.
   risk: destructive
   estimated: 30m
 parameters:

@@ -28,7 +28,8 @@ package final class RunFolder {
 
     static func notFound(runID: String, root: String) -> BastionError {
         BastionError(
-            .notFound, "there is no run \"\(runID)\" on this machine", detail: "Searched: \(root).", hint: "see `pgbastion runbook history`")
+            .notFound, "there is no run \"\(runID)\" on this machine", detail: "Searched: \(root).", hint: "see `pgbastion runbook history`"
+        )
     }
 
     /// Opens, and makes when it is new. The kernel gives the lock back when the process dies.

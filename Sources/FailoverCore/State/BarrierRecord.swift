@@ -30,9 +30,9 @@ extension NodeRecord {
 }
 
 extension ClusterState {
-    /// AG1's exception: the cluster waits for a primary to be accepted, or this node was, and has no token yet.
+    /// AG1's exception: the cluster waits for a primary to be accepted, or this node was, and has no token yet. An operator's fence ends it.
     package func mayRunUnleased(_ node: NodeName) -> Bool {
-        barrier.map { $0.accepted == nil || $0.accepted == node } ?? false
+        barrier.map { $0.accepted == nil || $0.accepted == node } == true && nodes[node]?.standing != .fenced
     }
 
     mutating func clearBarrier(_ node: NodeName, _ mark: BarrierView.Mark) throws(Rejection) {

@@ -32,7 +32,9 @@ struct StagedDirectory: Sendable {
     }
 
     func delete() throws(BastionError) {
-        for staged in [path, walDirectory].compactMap({ $0 }) { try deleter.delete(generated: staged, reason: "an unfinished data directory") }
+        for staged in [path, walDirectory].compactMap({ $0 }) {
+            try deleter.delete(generated: staged, reason: "an unfinished data directory")
+        }
     }
 
     func putInPlace() throws(BastionError) {
