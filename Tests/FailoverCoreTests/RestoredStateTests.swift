@@ -212,6 +212,14 @@ import Testing
         #expect(bench.state.barrier == nil, "a primary serves: nothing is waited for any more")
     }
 
+    @Test func `a fenced node may not stay writable while the cluster waits for its primary`() {
+        let bench = StateBench()
+        bench.state = restored(StateBench.serving().state)
+        #expect(bench.state.mayRunUnleased(name("a")))
+        bench.must(.fenceNode(node: name("a"), memberID: Self.newMember, reason: "test"))
+        #expect(!bench.state.mayRunUnleased(name("a")))
+    }
+
     @Test func `the accepted primary is ready from its promotion on, so that a failover at once finds it (SE5, 4.12, seed 1185)`() {
         let bench = StateBench.serving()
         bench.stand("b", .joining)

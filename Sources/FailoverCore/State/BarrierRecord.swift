@@ -30,7 +30,7 @@ extension NodeRecord {
 }
 
 extension ClusterState {
-    /// AG1's exception: the cluster waits for a primary to be accepted, or this node was, and has no token yet. An operator's fence ends it.
+    /// AG1's exception: the cluster waits for a primary to be accepted, or this node was, and has no token yet. A fence ends it.
     package func mayRunUnleased(_ node: NodeName) -> Bool {
         barrier.map { $0.accepted == nil || $0.accepted == node } == true && nodes[node]?.standing != .fenced
     }
