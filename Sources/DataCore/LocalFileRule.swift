@@ -25,6 +25,14 @@ package struct LocalFileRule: Sendable {
         return referenced.contains(name) && !LocalFileRule.serverEntries.contains(name) && !name.hasPrefix("pg_")
     }
 
+    /// The files that `pg_hba.conf` names as `@FILE`.
+    package static func nameLists(inHBA text: String) -> [String] {
+        let words: [Substring] = text.split(whereSeparator: \.isNewline).flatMap { (line: Substring) -> [Substring] in
+            line.prefix { $0 != "#" }.split { $0.isWhitespace || $0 == "," }
+        }
+        return words.filter { $0.hasPrefix("@") }.map { String($0.dropFirst()) }
+    }
+
     /// nil if the path is outside the data directory.
     package static func relativePath(of path: String, dataDirectory: String) -> String? {
         guard !path.hasPrefix("/") || path.hasPrefix(dataDirectory + "/") else { return nil }

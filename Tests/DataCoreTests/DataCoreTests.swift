@@ -73,6 +73,10 @@ import Testing
 }
 
 @Suite struct LocalFileRuleTests {
+    @Test func `name lists of pg_hba are found`() {
+        #expect(LocalFileRule.nameLists(inHBA: "# @no\r\nhost @dbs bob,@admins all md5 # @no\n") == ["dbs", "admins"])
+    }
+
     @Test func `referenced paths select their top-level entry, but never the server's own`() {
         let paths = ["conf.d", "./tls/key", "/d/krb/keytab", "/etc/ssl/x", "../other/y", "base/1", "pg_wal", ".", "/data/z"]
         let rule = LocalFileRule(referencedPaths: paths, dataDirectory: "/d")

@@ -50,7 +50,10 @@ struct DeletionTests {
         try makeData(input, wal: directory.file("wal"), segment: "third")
         #expect(try quarantine.deleteExpired(defaultRetentionDays: 7, minimumFreePercent: 101) == [expendable])
         #expect(try DurableFiles.list(retained + "/pg_wal") == ["first"] && DurableFiles.list(directory.file("wal"))?.count == 2)
-        #expect(try quarantine.retainedWithinDataDirectory() == retained)
+        #expect(try quarantine.retainedWithinDataDirectory() == DurableFiles.linkTarget(retained + "/pg_wal"))
+        #expect(try quarantine.keepSeconds(requested: 60, isRetry: false) == 60)
+        #expect(try quarantine.keepSeconds(requested: nil, isRetry: true) == 60)
+        #expect(try quarantine.keepSeconds(requested: nil, isRetry: false) == nil)
     }
 
     @Test func `a directory that the operator renamed keeps its WAL on the other disk`() throws {
@@ -63,6 +66,7 @@ struct DeletionTests {
         try makeData(input, wal: wal, segment: "second")
         #expect(try Quarantine(input).deleteExpired(defaultRetentionDays: -1, minimumFreePercent: 101).isEmpty)
         #expect(try DurableFiles.list(directory.file("keep/pg_wal")) == ["first"])
+        #expect(try Quarantine(input).retainedWithinDataDirectory() != nil)
 
         try DurableFiles.move(input.dataDirectory, to: directory.file("broken"))
         let disk = OutsidePlace(name: "pg_wal", path: wal)
@@ -101,6 +105,7 @@ struct DeletionTests {
                 try append("work_mme = 1MB", to: "site/memory.conf")
                 try await replica.join(primary)
                 #expect(replica.server.query("SHOW work_mem") == primary.server.query("SHOW work_mem"))
+                #expect(try DurableFiles.read(data + "/server.key") == "own\n")
             }
         }
     }

@@ -4,7 +4,7 @@ import DataCore
 extension ServerWorker {
     /// AG16: a copy in a new directory, by the first of `postgresql.clone.methods` that delivers one; the old one goes to quarantine before
     /// the new one gets its name.
-    func clone(_ source: PostgresEndpoint, _ slot: String?, _ keepOldSeconds: UInt64?, _ reporter: JobReporter) async throws(BastionError) {
+    func clone(_ source: PostgresEndpoint, _ slot: String?, _ keepOld: UInt64?, _ reporter: JobReporter) async throws(BastionError) {
         try requireStopped()
         try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         let place = DataPlace(input.dataDirectory)
@@ -13,6 +13,9 @@ extension ServerWorker {
         let former: JobMarker? = try JobMarker.read(input.markerFile)
         let methods = methods(after: former)
         if former?.isComplete != false { try LocalFiles(input).deleteSaved() }
+        let followsClone: Bool = former?.kind == .clone
+        let keepOldSeconds: UInt64? = try Quarantine(input).keepSeconds(
+            requested: keepOld, isRetry: followsClone && former?.isComplete == false)
         let identity = DataIdentity.drawn()
         var marker = JobMarker(kind: .clone, id: identity.id.short, isComplete: false)
         try marker.write(input.markerFile)
@@ -24,7 +27,8 @@ extension ServerWorker {
         if source.isOutside { try await prepareOutside(source, slot) }
         job.disks = try await disks(for: job, place)
         let method = try await copy(job, place, methods, reporter)
-        try await keepLocalFiles(inCopy: job.target, reporter: reporter)
+        // If the last copy never streamed, the node's own files may be why.
+        if !followsClone || former?.isComplete == false { try await keepLocalFiles(inCopy: job.target, reporter: reporter) }
         try await makeStandby(of: job.target)
         try replaceDataDirectory(with: job, place, keepingOld: keepOldSeconds)
         try LocalFiles(input).deleteSaved()
@@ -66,7 +70,7 @@ extension ServerWorker {
                     error.code, error.message, detail: error.detail,
                     hint: "enlarge the disk, or delete the old data first with `pgbastion node reinit \(input.nodeName) --keep-old 0`")
             }
-            if DataDirectory.state(place.path) == .present { try LocalFiles(input).saveOnce() }
+            if DataDirectory.state(place.path) == .present { try LocalFiles(input).save(beforeRewind: false) }
             guard try Quarantine(input).deleteToFit(neededBytes: needed) else { throw error }
             reporter.gaveUp(method.name, BastionError(error.code, "deleted old data in \"\(place.path)\" to make room (--keep-old 0)"))
         }
@@ -165,17 +169,15 @@ extension ServerWorker {
     /// D47. A configuration that PostgreSQL rejects may be the reason for the clone, so the source's is used then.
     private func keepLocalFiles(inCopy target: String, reporter: JobReporter) async throws(BastionError) {
         let files: LocalFiles = LocalFiles(input)
-        if DataDirectory.state(input.dataDirectory) == .present { try files.saveOnce() }
+        if DataDirectory.state(input.dataDirectory) == .present { try files.save(beforeRewind: false) }
         guard try files.areSaved(forCopy: target) else { return }
         try createSettingsFile()
         let layout = ConfigurationLayout(input, major: DataDirectory.version(target)?.major ?? 0, copy: target)
         let configFile: String = layout.moved(from: target, to: input.savedConfiguration).configFile
         let check = try await programs.run(
             "postgres", ["-C", "port", "-D", input.savedConfiguration, "-c", "config_file=\(configFile)"], within: .seconds(10))
-        guard check.succeeded else {
-            return reporter.gaveUp("local configuration", check.error("PostgreSQL rejects it, so the source's files are used"))
-        }
-        try files.restore(intoCopy: target)
+        if !check.succeeded { reporter.gaveUp("local configuration", check.error("PostgreSQL rejects it, so the source's is used")) }
+        try files.restore(intoCopy: target, withConfiguration: check.succeeded)
     }
 
     /// Slots are not part of a base backup; our files and `standby.signal` are put in before the directory gets its name.

@@ -16,8 +16,8 @@ extension ServerWorker {
         }
         if let retained = try Quarantine(input).retainedWithinDataDirectory() {
             throw BastionError(
-                .preconditionFailed, "cannot rewind: pg_rewind would delete \"\(retained)\" within its --keep-old period",
-                hint: "clone instead")
+                .preconditionFailed, "cannot rewind: pg_rewind would delete the old data in \"\(retained)\"",
+                hint: "clone instead, or move or delete that directory")
         }
         let layout = try layout()
         let localFiles: LocalFiles = LocalFiles(input)
@@ -29,7 +29,7 @@ extension ServerWorker {
         try store.writePassfiles(forReceiver: false)
         try await archiveReadySegments(reporter)
         try await exportLostWAL(source)
-        try localFiles.saveOnce()
+        try localFiles.save(beforeRewind: true)
         // Single-user recovery of an unclean directory refuses to run with this file.
         try DurableFiles.remove(input.standbySignal)
         try await recover(reporter)

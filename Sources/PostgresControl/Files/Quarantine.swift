@@ -16,6 +16,14 @@ struct Quarantine: Sendable {
     private var place: DataPlace { DataPlace(input.dataDirectory) }
     private var policy: OldDataPolicy { OldDataPolicy(now: Int64(time(nil))) }
 
+    /// The `--keep-old` period of a clone. It outlasts a failed attempt, which the agent repeats without it.
+    func keepSeconds(requested: UInt64?, isRetry: Bool) throws(BastionError) -> UInt64? {
+        let file: String = input.ownDirectory + "/keep-old"
+        if requested == nil, isRetry { return try DurableFiles.read(file).flatMap { UInt64($0) } }
+        if let requested { try DurableFiles.write("\(requested)", to: file) } else { try DurableFiles.remove(file) }
+        return requested
+    }
+
     /// Moves the data directory aside, and returns its new path.
     ///
     /// - Parameter keepSeconds: `node reinit --keep-old`; nil for the default retention.
@@ -25,11 +33,16 @@ struct Quarantine: Sendable {
         try place.requireRights()
         let target: String = DurableFiles.unused(place.aside("quarantine-" + input.timestamp()))
         let mounted: [OutsidePlace] = try OutsidePlace.all(of: place.path).filter(\.isMounted)
-        try place.vacate(to: target)
-        if let keepSeconds {
+        // Written before the move, so that no crash loses it. A directory that was put back into service may still have an old one.
+        let keepFile: String = place.path + "/" + Quarantine.keepFile
+        if let keepSeconds, keepSeconds > 0 {
             let (until, overflows): (Int64, Bool) = Int64(time(nil)).addingReportingOverflow(Int64(clamping: keepSeconds))
-            try DurableFiles.write("\(overflows ? Int64.max : until)\n", to: target + "/" + Quarantine.keepFile)
+            try DurableFiles.write("\(overflows ? Int64.max : until)\n", to: keepFile)
+        } else {
+            try DurableFiles.remove(keepFile)
         }
+        try place.vacate(to: target)
+        if keepSeconds == 0 { try DurableFiles.write("0\n", to: target + "/" + Quarantine.keepFile) }
         for disk in mounted { try disk.vacate(DataPlace.label(of: target), of: target) }
         try vacateDisks(of: target)
         return target
@@ -72,17 +85,25 @@ struct Quarantine: Sendable {
         let reason: String = "old data: --keep-old 0, and the disk has no room for both copies"
         for data in plan.deletes { try delete(path: data.path, reason: reason) }
         // Moved aside first, so that an interruption leaves no half data directory.
-        if plan.deletesCurrentData { try delete(path: try admitDataDirectory(keepSeconds: 0), reason: reason) }
+        if plan.deletesCurrentData { try delete(path: try admitDataDirectory(), reason: reason) }
         return true
     }
 
-    /// A directory within its `--keep-old` period that lies, at least partly, where `pg_rewind` deletes unknown files.
+    /// Old data that must stay, but lies where `pg_rewind` deletes unknown files: within its `--keep-old` period, or left to the operator.
     func retainedWithinDataDirectory() throws(BastionError) -> String? {
-        for data in try entries() where policy.isRetained(data) {
-            let parts: [String] = try parts(of: data.path)
-            if place.isFixed || !parts.isEmpty { return data.path }
+        let old: [OldData] = try entries()
+        if place.isFixed, let retained = old.first(where: policy.isRetained) { return retained.path }
+        let expendable: [String] = old.filter { !policy.isRetained($0) }.map { DataPlace.label(of: $0.path) }
+        for disk in try OutsidePlace.all(of: place.path) {
+            let names: [String] = try Quarantine.oldDataNames(in: disk.path)
+            if let name = names.first(where: { !expendable.contains(DataPlace.label(of: $0)) }) { return disk.path + "/" + name }
         }
         return nil
+    }
+
+    private static func oldDataNames(in disk: String) throws(BastionError) -> [String] {
+        (try DurableFiles.list(disk) ?? []).filter { name in ["quarantine-", "displaced"].contains { name.hasPrefix(DataPlace.inner + $0) }
+        }
     }
 
     private func entries() throws(BastionError) -> [OldData] {
@@ -99,12 +120,15 @@ struct Quarantine: Sendable {
     private func parts(of old: String) throws(BastionError) -> [String] {
         let inUse: [OutsidePlace] = try OutsidePlace.all(of: place.path)
         let own: [OutsidePlace] = try OutsidePlace.all(of: old)
-        let formerClones: [String] = own.map(\.path).filter { path in
-            ClonePlace.isMade(path) && OwnedPath(generated: path) != nil && !inUse.contains { $0.path == path }
-        }
-        let aside: [String] = Set((inUse + own).map { $0.aside(DataPlace.label(of: old)) }).sorted()
+        let label: String = DataPlace.label(of: old)
+        var parts: [String] = Set((inUse + own).map { $0.aside(label) }).sorted()
         // Without a data directory nobody knows which of the former clones' directories is still needed.
-        return (aside + (DataDirectory.state(place.path) == .present ? formerClones : [])).filter(DurableFiles.exists)
+        for path in own.map(\.path) where DataDirectory.state(place.path) == .present && ClonePlace.isMade(path) {
+            let isShared: Bool = try Quarantine.oldDataNames(in: path).contains { DataPlace.label(of: $0) != label }
+            let isInUse: Bool = inUse.contains { $0.path == path || $0.path.hasPrefix(path + "/") }
+            if !isShared, !isInUse, OwnedPath(generated: path) != nil { parts.append(path) }
+        }
+        return parts.filter(DurableFiles.exists)
     }
 
     private func delete(path: String, reason: String) throws(BastionError) {

@@ -8,18 +8,21 @@ struct LocalFiles: Sendable {
     private var saved: String { input.savedConfiguration }
     /// Written last, so it also marks the saved files as complete.
     private static let identityFile: String = "pgbastion.identity"
+    private static let rewindFile: String = "pgbastion.rewind"
     /// Limit: levels of directories; PostgreSQL's own for included files.
     private static let maximumDepth: Int = 10
 
     init(_ input: PostgresSettingsInput) { self.input = input }
 
-    /// Keeps files that an interrupted job saved: the data directory may hold the source's by now.
-    func saveOnce() throws(BastionError) {
-        guard !DurableFiles.exists(saved + "/" + LocalFiles.identityFile) else { return }
+    /// Keeps what an interrupted rewind saved: the data directory may hold the source's files by now.
+    func save(beforeRewind: Bool) throws(BastionError) {
+        guard ![LocalFiles.identityFile, LocalFiles.rewindFile].allSatisfy({ DurableFiles.exists(saved + "/" + $0) }) else { return }
         try deleteSaved()
         try DurableFiles.makeDirectory(saved)
         try LocalFiles.copy(files: try files(in: input.dataDirectory), from: input.dataDirectory, to: saved)
-        try DurableFiles.write(LocalFiles.identity(of: input.dataDirectory) ?? "", to: saved + "/" + LocalFiles.identityFile)
+        if beforeRewind { try DurableFiles.write("", to: saved + "/" + LocalFiles.rewindFile) }
+        try DurableFiles.write(
+            LocalFiles.identity(of: input.dataDirectory).joined(separator: " "), to: saved + "/" + LocalFiles.identityFile)
     }
 
     func deleteSaved() throws(BastionError) {
@@ -35,15 +38,15 @@ struct LocalFiles: Sendable {
         try LocalFiles.copy(files: own, from: saved, to: input.dataDirectory)
     }
 
-    /// The configuration of another cluster or major version does not apply to a copy.
+    /// The configuration of another cluster or major version does not apply to a copy. Damaged data count as this cluster's.
     func areSaved(forCopy directory: String) throws(BastionError) -> Bool {
-        guard let identity = LocalFiles.identity(of: directory) else { return false }
-        return try DurableFiles.read(saved + "/" + LocalFiles.identityFile) == identity
+        guard let text = try DurableFiles.read(saved + "/" + LocalFiles.identityFile) else { return false }
+        return zip(text.split(separator: " "), LocalFiles.identity(of: directory)).allSatisfy { $0 == "0" || $0 == $1 }
     }
 
     /// Files that only the source has stay. A recovery target would stop the new replica from following.
-    func restore(intoCopy directory: String) throws(BastionError) {
-        try LocalFiles.copy(files: try savedFiles(), from: saved, to: directory)
+    func restore(intoCopy directory: String, withConfiguration: Bool) throws(BastionError) {
+        try LocalFiles.copy(files: try savedFiles().filter { withConfiguration || !$0.hasSuffix(".conf") }, from: saved, to: directory)
         try AutoConfiguration.delete(RecoverySettings.names.filter { $0.hasPrefix("recovery_target") }, in: directory)
     }
 
@@ -58,15 +61,17 @@ struct LocalFiles: Sendable {
 
     /// Paths relative to `directory`. What this user cannot read, PostgreSQL cannot read either.
     private func files(in directory: String) throws(BastionError) -> [String] {
-        let configFiles: [String] = [ConfigurationLayout(input, major: DataDirectory.version(directory)?.major ?? 0).configFile]
-        let referenced: [String] = (configFiles + [directory + "/postgresql.auto.conf"])
+        let layout: ConfigurationLayout = ConfigurationLayout(input, major: DataDirectory.version(directory)?.major ?? 0)
+        var referenced: [String] = [layout.configFile, layout.hbaFile, layout.identFile, directory + "/postgresql.auto.conf"]
             .flatMap { OperatorSettings.entries(of: LocalFileRule.pathSettings, in: $0) }.map(\.value)
+        if access(layout.hbaFile, R_OK) == 0 { referenced += LocalFileRule.nameLists(inHBA: try DurableFiles.read(layout.hbaFile) ?? "") }
         let rule: LocalFileRule = LocalFileRule(referencedPaths: referenced, dataDirectory: directory)
         return try LocalFiles.expand(names: (try DurableFiles.list(directory) ?? []).filter { rule.includes(name: $0) }, in: directory)
     }
 
     private func savedFiles() throws(BastionError) -> [String] {
-        try LocalFiles.expand(names: (try DurableFiles.list(saved) ?? []).filter { $0 != LocalFiles.identityFile }, in: saved)
+        let names: [String] = (try DurableFiles.list(saved) ?? []).filter { $0 != LocalFiles.identityFile && $0 != LocalFiles.rewindFile }
+        return try LocalFiles.expand(names: names, in: saved)
     }
 
     /// Replaces each directory by the files in it. An empty one stays as `name/`: `include_dir` needs it to exist.
@@ -87,7 +92,8 @@ struct LocalFiles: Sendable {
         for name in files {
             let directory: String = DurableFiles.parent(of: target + "/" + name)
             try DurableFiles.makeDirectory(directory)
-            if !name.hasSuffix("/") { try DurableFiles.copy(source + "/" + name, to: target + "/" + name) }
+            // Where the source has a directory in place of this node's link, the directory stays.
+            if type(of: target + "/" + name) != S_IFDIR { try DurableFiles.copy(source + "/" + name, to: target + "/" + name) }
             try DurableFiles.flushDirectory(directory)
         }
     }
@@ -97,11 +103,11 @@ struct LocalFiles: Sendable {
         return lstat(path, &status) == 0 ? status.st_mode & S_IFMT : nil
     }
 
-    /// The major version and the system identifier, which is the first field of `pg_control`. nil if either cannot be read.
-    private static func identity(of directory: String) -> String? {
-        let control: [UInt8]
-        do { control = try DurableFiles.readBytes(directory + "/global/pg_control") ?? [] } catch { return nil }
-        guard control.count >= 8, let version = DataDirectory.version(directory) else { return nil }
-        return "\(version.major) \(control.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) })\n"
+    /// The major version and the system identifier, which is the first field of `pg_control`; "0" for what cannot be read.
+    private static func identity(of directory: String) -> [String] {
+        var control: [UInt8]
+        do { control = try DurableFiles.readBytes(directory + "/global/pg_control") ?? [] } catch { control = [] }
+        let identifier: UInt64 = control.count < 8 ? 0 : control.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) }
+        return ["\(DataDirectory.version(directory)?.major ?? 0)", "\(identifier)"]
     }
 }

@@ -13,7 +13,8 @@ package struct RunTakeover {
         let steps: [RunbookStep] = runbooks.flatMap(\.runbook.allSteps)
         let calls: [OperationCall] = steps.flatMap { RunTakeover.calls(of: $0) }
         // Journaled arguments replace those of the runbook, so each of them counts for every operation.
-        let journaled: [String] = journaledCalls.flatMap { $0.arguments.members ?? [] }.map(\.name)
+        let arguments: [JSONValue] = order.memory.steps.values.map(\.arguments) + journaledUndos.map(\.arguments)
+        let journaled: [String] = arguments.flatMap { $0.members ?? [] }.map(\.name)
         let operations: [(name: String, given: [String])] =
             calls.map { ($0.operation.value, $0.arguments.map(\.name.value) + journaled) } + journaledUndos.map { ($0.name, journaled) }
         var found: Set<String> = Set(operations.filter { RunTakeover.isPrivileged(operation: $0.name, given: $0.given) }.map(\.name))
@@ -35,14 +36,15 @@ package struct RunTakeover {
         var lines: [String] = order.params.filter { !$0.value.isNull }.map { "parameter \($0.key)=\($0.value.plainText)" }.sorted()
         lines += order.overrides.map { "override \($0)" }
         lines += memory.vars.values.flatMap { $0.members ?? [] }.map { "variable \($0.name)=\($0.value.plainText)" }.sorted()
-        lines += memory.items.map { "loop \($0.key): \($0.value.map { ($0["name"] ?? $0).plainText }.joined(separator: ", "))" }.sorted()
+        lines += memory.items.map { "loop \($0.key): \($0.value.map { RunTakeover.text(ofItem: $0) }.joined(separator: ", "))" }.sorted()
         lines += journaledCalls.map { "\($0.name) \(String(decoding: $0.arguments.bytes, as: UTF8.self))" }.sorted()
         return lines.map { VisibleText.line($0) }
     }
 
-    /// Steps that are interrupted or reverted, and undos: these run with the journal's arguments.
+    /// Undos, and steps that are interrupted or may be reverted and repeated: these run with the journal's arguments.
     private var journaledCalls: [(name: String, arguments: JSONValue)] {
-        let pending: [(name: String, arguments: JSONValue)] = order.memory.steps.filter { !$0.value.isDone && !$0.value.arguments.isNull }
+        let pending: [(name: String, arguments: JSONValue)] = order.memory.steps
+            .filter { !$0.value.arguments.isNull && (!$0.value.isDone || $0.value.effect["undo"]?.isNull == false) }
             .map { ("step \($0.key)", $0.value.arguments) }
         return pending + journaledUndos.map { ("undo \($0.name)", $0.arguments) }
     }
@@ -52,6 +54,10 @@ package struct RunTakeover {
             guard let undo = step.effect["undo"], let name = undo["run"]?.string else { return nil }
             return (name, undo["with"] ?? .object([]))
         }
+    }
+
+    private static func text(ofItem item: JSONValue) -> String {
+        (item["name"] ?? item).plainText + (item["address"]?.string.map { " at \($0)" } ?? "")
     }
 
     private static func calls(of step: RunbookStep) -> [OperationCall] {

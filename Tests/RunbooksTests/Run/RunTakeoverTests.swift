@@ -32,6 +32,15 @@ import Testing
         #expect(takeover.inputs.contains { $0.hasPrefix("undo ") })
     }
 
+    @Test func `the arguments of a completed step count, because a resume may repeat it`() throws {
+        let lines = [
+            #"{"kind":"step_started","key":"resume","args":{"accept_primary":"node3","allow_unknown_loss":true}}"#,
+            #"{"kind":"step_ended","key":"resume","outcome":"succeeded","effect":{"undo":{"run":"pause"}}}"#,
+        ]
+        let takeover = RunTakeover(order: try order("maintenance-window", lines: lines))
+        #expect(takeover.privileges == ["resume"] && takeover.inputs.contains { $0.contains("allow_unknown_loss") })
+    }
+
     @Test func `an override needs a confirmation`() throws {
         let takeover = RunTakeover(order: try order("switchover", header: #","overrides":["not_most_recent"]"#))
         #expect(takeover.privileges == ["overrides"] && takeover.inputs == ["override not_most_recent"])
