@@ -7,14 +7,14 @@ import Testing
     private let start: ClockStamp = stamp(0)
 
     @Test func `the gap ends beyond the last reported position and a margin (AG26)`() {
-        #expect(WALGap(fork: LSN(16 << 20), reported: nil, now: start).target == LSN(144 << 20))
-        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(1 << 20), now: start).target == LSN(144 << 20))
-        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(96 << 20), now: start).target == LSN(224 << 20))
-        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(516 << 20), now: start).target == LSN(1016 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: nil, timeLimit: .seconds(6), now: start).target == LSN(144 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(1 << 20), timeLimit: .seconds(6), now: start).target == LSN(144 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(96 << 20), timeLimit: .seconds(6), now: start).target == LSN(224 << 20))
+        #expect(WALGap(fork: LSN(16 << 20), reported: LSN(516 << 20), timeLimit: .seconds(6), now: start).target == LSN(1016 << 20))
     }
 
     @Test func `an incomplete gap ends at its time limit and is reported (AG26)`() {
-        var gap: WALGap = WALGap(fork: .zero, reported: nil, now: start)
+        var gap: WALGap = WALGap(fork: .zero, reported: nil, timeLimit: .seconds(6), now: start)
         gap.didExtend()
         let steps: [WALGap.Step] = [5, 6].map { gap.nextStep(flushed: nil, now: start.advanced(by: .seconds($0))) }
         #expect(steps == [.extend, .timedOut])

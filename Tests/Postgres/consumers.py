@@ -204,10 +204,16 @@ class Story:
         except Failure as failure:
             raise Failure(f"{failure}: " + "; ".join(f"{who} lacks {len(rows)}: {sorted(rows)[:10]}" for who, rows in missing.items()))
         self.have_slots()
-        for node in self.cluster.nodes:
-            kept = [slot for slot in node.slots() if slot["node"] == node.name and (slot["wal_bytes"] or 0) > 96 << 20]
-            if kept:
-                raise Failure(f"{node.name} keeps WAL: {kept}")
+        kept = []
+
+        def is_wal_released():
+            kept[:] = [slot for node in self.cluster.nodes for slot in node.slots()
+                       if slot["node"] == node.name and (slot["wal_bytes"] or 0) > 96 << 20]
+            return not kept
+        try:
+            wait("the slots have passed the WAL gaps", 90, is_wal_released)
+        except Failure as failure:
+            raise Failure(f"{failure}: {kept}")
         rows, there = self.consumers.received(), {int(row) for row in self.cluster.primary().column("SELECT row FROM changes")}
         ghosts = set(rows).union(self.consumers.subscribed()).difference(there)
         return f"{len(wanted)} rows, {len(rows) - len(set(rows))} of them read twice by pg_recvlogical, {len(ghosts)} that the last primary lacks"

@@ -20,6 +20,8 @@ package struct AgentContext: Sendable {
     package var promotion = PromotionPermission.granted
     /// Slots that the configuration asks for.
     package var permanentSlots: [PermanentSlot] = []
+    /// The Raft leader abandons a promotion that takes longer.
+    package var promoteTimeout: Duration = .seconds(10)
     package init(
         state: ClusterState, now: ClockStamp, me: NodeName, memberID: MemberID, mayInitialise: Bool,
         guardStatus: GuardStatus?, facts: PostgresFacts?, leaderReport: ClusterReport?, pledgedBallot: FencingToken

@@ -98,9 +98,9 @@ extension NodeAgent {
         let certificates = c.state.certificates.filter { $0.operationID == failover.id }
         let reported = ([failover.lsn] + certificates.map(\.lastKnownPrimaryLSN)).compactMap { $0 }.max()
         let fork = server.history.last?.switchPoint ?? server.flushLSN ?? .zero
-        let wasAwaited = c.record?.tags.replicatefrom == nil && reported ?? fork <= fork
+        let wasAwaited = c.record?.tags.replicatefrom == nil && c.record?.tags.nosync != true && reported ?? fork <= fork
         if wasAwaited, server.slots.carried.allSatisfy({ $0.isFailover == true }) { return nil }
-        return WALGap(fork: fork, reported: reported, now: c.now)
+        return WALGap(fork: fork, reported: reported, timeLimit: c.promoteTimeout / 2, now: c.now)
     }
 
     /// The target of the switchover gets its slots before the checkpoint that makes the stop short.

@@ -36,7 +36,7 @@ extension NodeAgent {
     func obstacle(_ c: AgentContext) -> String? {
         if let error = memory.restoreError, c.facts?.dataDirectory != .present || c.facts?.pendingRecovery != nil { return error }
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
-        if c.holdsLease { return delayedCommits(c) ?? memory.slots.consumers.warning(now: c.now) }
+        if c.holdsLease { return delayedCommits(c) }
         guard let since = memory.watch.since, c.now.since(since) >= FollowWatch.patience, memory.job == nil else { return nil }
         let reinit = "replace its data with `pgbastion node reinit \(c.me)`"
         if c.state.paused != nil, c.guardStatus?.postmasterPID == nil { return "it is not started while the cluster is paused" }

@@ -165,7 +165,7 @@ package struct NodeAgent: Sendable {
         r.job = memory.progress
         r.job.recovered = c.facts?.recovered
         r.unfitToLead = c.unfitToLead
-        r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? r.unfitToLead
+        r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? r.unfitToLead ?? memory.slots.consumers.warning(now: c.now)
         r.upstreamEnd = c.state.isStandby ? memory.upstreamEnd : nil
         r.acknowledgesWhenServing = true
         r.slotCopies = memory.slots.copies

@@ -11,7 +11,7 @@ package enum PhysicalSlotPlan {
     package static func positions(
         members: [String], permanent: [String], replica: [SlotFacts], replayed: LSN, primary: [SlotFacts]
     ) -> [String: LSN] {
-        let limit: LSN = min(replayed, primary.carried.compactMap(\.restartLSN).min() ?? replayed)
+        let limit: LSN = min(replayed, primary.carried.filter { $0.walStatus != "lost" }.compactMap(\.restartLSN).min() ?? replayed)
         var positions: [String: LSN] = [:]
         for name in members + permanent {
             let original: SlotFacts? = primary.first { $0.name == name && $0.isPhysical }

@@ -7,8 +7,6 @@ import ClusterModel
 package struct WALGap: Sendable, Hashable {
     /// Limit: the old primary kept writing after its last report. The margin grows with the lag, which indicates the write rate.
     private static let minimumMarginBytes: UInt64 = 128 << 20
-    /// Limit: the Raft leader abandons a promotion that takes much longer.
-    private static let timeLimit: Duration = .seconds(6)
 
     package enum Step: Sendable, Hashable { case extend, complete, timedOut }
 
@@ -16,21 +14,23 @@ package struct WALGap: Sendable, Hashable {
     /// A lower bound of the new primary's end of WAL.
     package private(set) var reached: LSN
     private let startedAt: ClockStamp
+    private let timeLimit: Duration
 
     /// - Parameters:
     ///   - fork: Where the new timeline begins.
     ///   - reported: The highest known position of the old primary.
-    package init(fork: LSN, reported: LSN?, now: ClockStamp) {
+    package init(fork: LSN, reported: LSN?, timeLimit: Duration, now: ClockStamp) {
         let end: UInt64 = max(fork, reported ?? fork).rawValue
         target = LSN(end + max(WALGap.minimumMarginBytes, end - fork.rawValue))
         reached = fork
         startedAt = now
+        self.timeLimit = timeLimit
     }
 
     package mutating func nextStep(flushed: LSN?, now: ClockStamp) -> Step {
         reached = max(reached, flushed ?? reached)
         if reached >= target { return .complete }
-        return now.since(startedAt) < WALGap.timeLimit ? .extend : .timedOut
+        return now.since(startedAt) < timeLimit ? .extend : .timedOut
     }
 
     /// A `leaveGap` action succeeded.

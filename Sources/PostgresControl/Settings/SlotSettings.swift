@@ -18,6 +18,10 @@ enum SlotSettings {
     /// PostgreSQL may refuse them for a moment, for example for a slot that was dropped a moment ago; nothing else may wait for that.
     static let tolerated: Set<String> = ["synchronized_standby_slots", "sync_replication_slots"]
 
+    static func isSynchronizationOff(in text: String) -> Bool {
+        text.split(separator: "\n").contains { $0.hasPrefix("sync_replication_slots = 'off'") }
+    }
+
     /// Whether the present settings file carries slots.
     static func areCarried(by text: String) -> Bool { text.split(separator: "\n").contains { $0.hasPrefix(mark + " = 'on'") } }
 }

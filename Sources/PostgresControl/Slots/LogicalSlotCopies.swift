@@ -40,9 +40,8 @@ actor LogicalSlotCopies {
         var state: LogicalSlotPlan.Input = LogicalSlotPlan.Input(
             primary: originals, replica: own, replayed: replayed.flatMap { LSN($0) } ?? .zero,
             heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
-        if version.syncsSlots {
-            state.synchronizesFailoverSlots = try await query("SHOW sync_replication_slots", purpose: "read a setting").value == "on"
-        }
+        // What the agent decided, since it also selects the slots to copy. The server's own value may be overridden.
+        state.synchronizesFailoverSlots = !SlotSettings.isSynchronizationOff(in: try DurableFiles.read(input.settingsFile) ?? "")
         for slot in state.uncopied {
             if let restart = slot.restart, try await hasWAL(from: restart) { state.slotsWithWAL.insert(slot.name) }
         }
@@ -117,11 +116,14 @@ actor LogicalSlotCopies {
         _ = try await query(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '\(LogicalSlotCopies.applicationName)'",
             purpose: "terminate the sessions that advance slots")
-        let unready: [String] = names + (try loadLedger()).unready
-        // PostgreSQL refuses to drop a slot that it synchronizes.
+        var failure: BastionError?
+        var unready: [String] = names
+        do { unready += try loadLedger().unready } catch { failure = error }
+        // PostgreSQL refuses to drop a slot that it synchronizes. Each other one is tried, whatever becomes of the rest.
         for slot in try await ownSlots(version) where unready.contains(slot.name) && slot.database != nil && !slot.isSynced {
-            try await drop(slot.name)
+            do { try await drop(slot.name) } catch { failure = failure ?? error }
         }
+        if let failure { throw failure }
     }
 
     /// The slots of a primary are no copies.

@@ -9,8 +9,10 @@ struct WALGapWriter: Sendable {
 
     /// Advances WAL by at least `PostgresAction.walGapStepBytes`.
     func extendGap() async throws(BastionError) {
+        // Limit: the agent checks its own time limit only between steps.
+        let deadline: Deadline = .after(.seconds(2))
         let start: LSN = try await position(after: "")
-        for _ in 0..<WALGapWriter.maximumSwitches {
+        for _ in 0..<WALGapWriter.maximumSwitches where !deadline.isOver {
             // A segment without a record is not switched.
             let end: LSN = try await position(after: "SELECT pg_logical_emit_message(false, 'pgbastion', ''); SELECT pg_switch_wal();")
             if end - start >= PostgresAction.walGapStepBytes { return }
@@ -21,7 +23,7 @@ struct WALGapWriter: Sendable {
     private func position(after statements: String) async throws(BastionError) -> LSN {
         let text: String?
         do {
-            text = try await session.run(statements + "SELECT pg_current_wal_flush_lsn()", within: .seconds(5)).last?.value
+            text = try await session.run(statements + "SELECT pg_current_wal_flush_lsn()", within: .seconds(2)).last?.value
         } catch {
             throw error.error("could not leave a gap in WAL")
         }
