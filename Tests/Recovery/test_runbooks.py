@@ -114,6 +114,8 @@ def test_split_brain(lab):
     hint = "pgbastion runbook run resolve-split-brain -p keep=node3"
     wait("status names the runbook", 60, lambda: hint in node1.run("pgbastion status", check=False))
     run_attended(node1, "resolve-split-brain -p keep=node1")
+    outputs = {line["key"]: line.get("output") for line in last_run(node1, "resolve-split-brain")[1] if line["kind"] == "step_ended"}
+    expect(any("guard_confirmation" in str(output) for output in outputs.values()), f"the fence was not proven: {outputs}")
     lab.wait_healthy(nodes)
     expect(lab.primary() is node1 and node3.sql("SELECT to_regclass('diverged')") == "", "node3 is not a replica of node1")
     expect(any(node3.path("/var/lib/postgresql/15").glob("main.*/*")), "the diverged data of node3 were not kept")

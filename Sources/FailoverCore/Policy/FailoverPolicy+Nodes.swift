@@ -12,6 +12,8 @@ extension FailoverPolicy {
     }
 
     private func proof(of node: NodeRecord, _ c: PolicyContext) -> FenceRecord.Method? {
+        // D68: the former cluster's leases are unknown here, so only the guard can prove it.
+        guard c.state.barrier == nil else { return isConfirmedHarmless(node: node.name, c) ? .guardConfirmation : nil }
         let status = c.fresh(node.name)?.guardStatus
         guard let last = c.state.primary, last.memberID == node.memberID else {
             // Somebody else was appointed since, or nobody ever: its own leases have ended before (LE8).

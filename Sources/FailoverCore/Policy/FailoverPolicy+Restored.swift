@@ -2,16 +2,17 @@ import ClusterModel
 
 /// D68: what the leader of a restored or recovered cluster does until a primary serves.
 extension FailoverPolicy {
-    /// D68: a node's guard, under the new cluster id, has nothing that can write.
     func clearBarrier(_ c: PolicyContext, _ d: inout PolicyDecision) {
-        guard let barrier = c.state.barrier else { return }
-        for name in barrier.open {
-            guard let report = c.fresh(name), c.state.nodes[name]?.isFormerMember == false, let status = report.guardStatus,
-                status.clusterID == c.state.cluster?.id, report.facts != nil, isHarmless(status)
-            else { continue }
-            d.propose(.clearBarrier(node: name, mark: .confirmed), ["D68"])
-            return
+        guard let name = c.state.barrier?.open.first(where: { isConfirmedHarmless(node: $0, c) }) else { return }
+        d.propose(.clearBarrier(node: name, mark: .confirmed), ["D68"])
+    }
+
+    /// D68: a node's guard, under the new cluster id, has nothing that can write.
+    func isConfirmedHarmless(node name: NodeName, _ c: PolicyContext) -> Bool {
+        guard let report = c.fresh(name), c.state.nodes[name]?.isFormerMember == false, let status = report.guardStatus else {
+            return false
         }
+        return status.clusterID == c.state.cluster?.id && report.facts != nil && isHarmless(status)
     }
 
     private func isHarmless(_ status: GuardStatus) -> Bool {

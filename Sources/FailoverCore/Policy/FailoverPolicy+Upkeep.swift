@@ -11,7 +11,7 @@ extension FailoverPolicy {
         changeSynchronous(c, &d)
         endPause(c, &d)
         closeDirectives(c, &d)
-        if c.state.barrier == nil { proveFences(c, &d) }
+        proveFences(c, &d)
         endHold(c, &d)
         endlessLease(c, &d)
         keepLeaseTerms(c, &d)
