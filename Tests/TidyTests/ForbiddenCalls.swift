@@ -40,7 +40,7 @@ struct ForbiddenCall: Sendable {
             name: "unseeded randomness", pattern: #"SystemRandomNumberGenerator|\.random\((?!.*using:)"#,
             place: .pureTargets, instead: "randomness handed in as input, or the seeded generator in the value"),
         ForbiddenCall(
-            name: "recursive deletion", pattern: #"\bremoveItem\("#, place: .postgresControl, instead: "`TreeDeleter`"),
+            name: "recursive deletion", pattern: #"removeItem\("#, place: .postgresControl, instead: "`TreeDeleter`"),
         ForbiddenCall(
             name: "Task.sleep in tests", pattern: #"\bTask\.sleep\b"#, place: .tests,
             instead: "a wait for a condition with a deadline"),
