@@ -34,6 +34,7 @@ import Testing
             "print(": (["print(1)", "  print(x)"], ["terminal.print(x)", "fingerprint(x)"]),
             "Date()": (["Date()"], ["Date(timeIntervalSince1970: 0)", "myDate()"]),
             "unseeded randomness": (["Int.random(in: 0..<1)"], ["Int.random(in: 0..<1, using: &generator)"]),
+            "recursive deletion": (["try FileManager.default.removeItem(atPath: p)"], ["list.removeAll()"]),
             "Task.sleep in tests": (["try await Task.sleep(for: d)"], ["Task.yield()"]),
         ]
         for rule in ForbiddenCall.all {
