@@ -31,7 +31,8 @@ extension ScenarioTests {
                     promoted.ok && promoted.text.contains(#""from_timeline":2"#) && promoted.text.contains(#""new_timeline":3"#),
                     promoted.text)
                 try await expect(new.call("resume", through: first))
-                try await new.settled(seconds: 90)
+                // The replica reconnects twice: for the new timeline, and for its slot on the new primary.
+                try await new.settled(stableFor: .seconds(2), seconds: 90)
 
                 let primary = try await new.primary()
                 _ = try SimpleQuery.column("INSERT INTO \(CommitProbe.table) VALUES (-1)", on: new.clientConnection(first))

@@ -19,6 +19,7 @@ extension Sandbox {
             var role: String
             var state: String
             var standing: String?
+            var timeline: UInt32?
         }
         struct Primary: Decodable {
             var name: String?
@@ -98,6 +99,10 @@ extension Sandbox {
             return "synchronous \(now.synchronous.mode) of \(now.synchronous.members)"
         }
         for node in now.nodes where node.role == "replica" && node.state != "streaming" { return "\(node.name) is \(node.state)" }
+        // A report from before a promotion says "streaming" too, but that stream is about to end.
+        for node in now.nodes where node.role == "replica" && node.timeline != now.primary?.timeline {
+            return "\(node.name) is not on the primary's timeline"
+        }
         return nil
     }
 
