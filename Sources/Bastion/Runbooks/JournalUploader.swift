@@ -45,13 +45,17 @@ final class JournalUploader {
     }
 
     private func backOff(after error: BastionError) {
-        let isTransient: Bool = [.unavailable, .noLeader, .notLeader, .timeout].contains(error.code)
         // A restarting daemon refuses at once; only an attempt that waited must not delay every line.
         nextAttempt = .now + (error.code == .unavailable ? .zero : .seconds(10))
         if error.checks.first?.id == "journal.contiguous" { uploadedCount = 0 }
-        guard !isTransient, !hasWarned else { return }
+        guard !error.code.isTransient, !hasWarned else { return }
         hasWarned = true
         let reason: String = error.code == .notFound ? "the daemon is of an older version" : error.message
         note("note: for now this run can be continued only on this machine (\(reason))")
     }
+}
+
+extension ErrorCode {
+    /// An election or a restart of the daemon causes it, and ends by itself.
+    var isTransient: Bool { [.unavailable, .noLeader, .notLeader, .timeout].contains(self) }
 }

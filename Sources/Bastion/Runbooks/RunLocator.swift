@@ -23,9 +23,7 @@ struct RunLocator {
         let local: Journal? = folder == nil ? nil : try RunFolder.journal(root, runID)
         let cluster: RunListOperation.Output? = await answer(to: "run.list", input: .object([]))
         let summary: RunSummary? = cluster?.runs.first { $0.id == runID }
-        let copy: RunJournalOperation.Output? =
-            cluster == nil ? nil : await answer(to: "run.journal", input: .record([("run_id", .string(runID))]))
-        let lines: [String] = copy?.lines ?? []
+        let lines: [String] = cluster == nil ? [] : try await clusterJournal(runID: runID, isRequired: summary != nil && local == nil)
         let shared: (journal: Journal, text: String)? = lines.isEmpty ? nil : try JournalReplica.journal(from: lines, runID: runID)
         if let shared, local?.contains(shared.journal) != true {
             if shared.journal.status == nil, let lock = cluster?.locks.first(where: { $0.runID == runID && $0.live }) {
@@ -48,6 +46,24 @@ struct RunLocator {
     private func answer<Output: Decodable>(to operation: String, input: JSONValue) async -> Output? {
         do throws(BastionError) { return try JSONText.decode(Output.self, from: try await daemon.ask(operation, input)) } catch {
             return nil
+        }
+    }
+
+    /// Only the Raft leader has the journal for certain, and the machine that died with the run may have been that leader.
+    ///
+    /// - Parameter isRequired: There is no local journal, so an election is waited for, and a failure is an error.
+    private func clusterJournal(runID: String, isRequired: Bool) async throws(BastionError) -> [String] {
+        let deadline: ContinuousClock.Instant = .now + .seconds(15)
+        while true {
+            do throws(BastionError) {
+                let reply: JSONValue = try await daemon.ask("run.journal", .record([("run_id", .string(runID))]))
+                return try JSONText.decode(RunJournalOperation.Output.self, from: reply).lines
+            } catch {
+                // A daemon of an older version does not know the operation.
+                guard isRequired, error.code != .notFound else { return [] }
+                guard error.code.isTransient, ContinuousClock.now < deadline else { throw error }
+            }
+            do { try await Task.sleep(for: .milliseconds(250)) } catch { return [] }
         }
     }
 
