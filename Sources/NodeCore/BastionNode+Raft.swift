@@ -142,15 +142,17 @@ extension BastionNode {
     }
 
     /// When asked for: at once.
-    mutating func takeSnapshot() {
-        guard raft.appliedIndex > .zero else { return }
+    mutating func takeSnapshot() -> BastionError? {
+        guard raft.appliedIndex > .zero else { return nil }
         do {
             let data = try StateCodec.encode(state)
-            guard let snapshot = raft.compact(through: raft.appliedIndex, data: data) else { return }
+            guard let snapshot = raft.compact(through: raft.appliedIndex, data: data) else { return nil }
             snapshots.resetCounters()
             effects.append(.saveSnapshot(snapshot, compactBefore: raft.firstIndex))
+            return nil
         } catch {
             log(.error, "raft.snapshot_failed", "could not encode the state: \(error)")
+            return BastionError(.internal, "could not write a snapshot", detail: "\(error)")
         }
     }
 

@@ -7,7 +7,7 @@ extension BastionNode {
     mutating func handle(_ request: ClusterRequest, id: UInt64, _ m: RequestMetadata, _ peer: PeerIdentity?) {
         review = ChangeReview(m)
         if case .snapshot = request {
-            takeSnapshot()
+            if let error = takeSnapshot() { return effects.append(.reply(id: id, .failure(error))) }
             effects.append(.reply(id: id, .success(ClusterReply(summary: "snapshot written at index \(raft.appliedIndex)"))))
             return
         }

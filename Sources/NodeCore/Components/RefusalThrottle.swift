@@ -24,7 +24,7 @@ struct RefusalThrottle: Sendable {
         return true
     }
 
-    mutating func clearPolicyRefusal() { current = "" }
+    mutating func clearPolicyRefusal() { (current, recorded) = ("", "") }
 
     /// - Returns: Whether to record the refusal.
     mutating func admitRequestRefusal(now: ClockStamp) -> Bool {

@@ -37,7 +37,8 @@ struct RequestTracker: Sendable {
     }
 
     mutating func remove(id: UInt64) -> AskedRequest? {
-        guard let position = recent.firstIndex(where: { $0.id == id }) else { return nil }
+        // The steps of scheduled operations share one id.
+        guard let position = recent.lastIndex(where: { $0.id == id }) else { return nil }
         return recent.remove(at: position)
     }
 }

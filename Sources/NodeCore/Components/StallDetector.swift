@@ -8,20 +8,17 @@ struct StallDetector: Sendable {
     /// Limit: a later wake-up counts as a pause.
     private static let pauseThreshold: Duration = .milliseconds(200)
 
-    private var oldestWrite: (number: UInt64, since: ClockStamp)?
+    /// Oldest first.
+    private var pendingWrites: [(number: UInt64, since: ClockStamp)] = []
     private var policyNotBefore: ClockStamp?
 
-    var hasPendingWrite: Bool { oldestWrite != nil }
+    var hasPendingWrite: Bool { !pendingWrites.isEmpty }
 
-    mutating func recordWrite(number: UInt64, now: ClockStamp) {
-        if oldestWrite == nil { oldestWrite = (number, now) }
-    }
+    mutating func recordWrite(number: UInt64, now: ClockStamp) { pendingWrites.append((number, now)) }
 
-    mutating func recordPersisted(through number: UInt64) {
-        if let oldestWrite, oldestWrite.number <= number { self.oldestWrite = nil }
-    }
+    mutating func recordPersisted(through number: UInt64) { pendingWrites.removeAll { $0.number <= number } }
 
-    func isDiskStalled(at now: ClockStamp) -> Bool { oldestWrite.map { now.since($0.since) > Self.writeTimeout } ?? false }
+    func isDiskStalled(at now: ClockStamp) -> Bool { pendingWrites.first.map { now.since($0.since) > Self.writeTimeout } ?? false }
 
     /// After a pause the policy waits one lease. The wait is not extended: a machine that is always slow must still decide.
     mutating func recordWakeUp(scheduledAt: ClockStamp, lease: Duration, now: ClockStamp) {
