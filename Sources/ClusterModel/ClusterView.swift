@@ -141,6 +141,8 @@ package struct NodeView: Sendable, Codable, Hashable {
     package var standing: String
     package var standingReason: String?
     package var assessment: NodeAssessment?
+    /// nil: the node has not reported it recently.
+    package var readiness: Readiness?
     package var lagBytes: UInt64?
     package var lagSeconds: Double?
     package var timeline: TimelineID?
@@ -278,6 +280,8 @@ package struct SynchronousView: Sendable, Codable, Hashable {
     package var degraded = false
     package var required = 0
     package var members: [NodeName] = []
+    /// SE9: true while the last change of the set is not settled; nil otherwise.
+    package var isChanging: Bool?
     package init() {}
 }
 

@@ -37,6 +37,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var recovered: RecoveredPoint?
     /// `postgresql.bootstrap.method` is set; nil: it is not.
     package var hasBootstrapMethod: Bool?
+    /// nil: not checked yet, or the node's version does not check.
+    package var readiness: Readiness?
 
     package init(dataDirectory: DataDirectoryState, storage: StorageHealth = .healthy) {
         self.dataDirectory = dataDirectory

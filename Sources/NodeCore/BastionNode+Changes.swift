@@ -113,6 +113,15 @@ extension BastionNode {
             "checkpoint on \(primary)", "hold new transactions", "stop \(primary)", "confirm that \(target) has the last record",
             "promote \(target)", "release the held transactions", "re-attach \(primary) as a replica",
         ] + slots.map { "the consumer of logical slot \($0.slot) \($0.state == .impossible ? "must begin anew" : "goes on")" }
+            + readinessNotes(from: primary, to: target)
+    }
+
+    private func readinessNotes(from primary: NodeName, to target: NodeName) -> [String] {
+        let current: ClusterView = view(now: now, wallTime: wallTime)
+        let differences: [SettingsComparison.Difference] = current.nodes.filter { $0.name == target }.flatMap(current.settingsDifferences)
+        let obstacle: String? = current.nodes.first { $0.name == primary }?.readiness?.restartObstacle
+        return differences.filter(\.changesBehavior).map { "note: \($0.text)" }
+            + (obstacle.map { ["note: PostgreSQL on \(primary) will not start again: \($0)"] } ?? [])
     }
 
     mutating func start(_ record: OperationRecord, _ summary: String, _ id: UInt64, _ m: RequestMetadata) {

@@ -137,6 +137,7 @@ extension BastionNode {
         var s = SynchronousView()
         s.mode = state.synchronous.mode.rawValue
         s.degraded = state.synchronous.degraded
+        s.isChanging = state.synchronous.isSettled ? nil : true
         s.required = state.synchronous.current?.required ?? 0
         s.members = state.synchronous.current?.members.map(\.node) ?? []
         return s
@@ -165,6 +166,7 @@ extension BastionNode {
         let isFresh = now.since(timed.at) <= .seconds(2)
         v.state = isFresh ? report.agentState : "unreachable"
         v.version = report.version
+        v.readiness = isFresh ? report.facts?.readiness : nil
         v.postgresVersion = server?.versionNumber
         v.systemIdentifier = server?.systemIdentifier ?? report.facts?.control?.systemIdentifier
         v.timeline = server?.timeline ?? report.stopped?.end.timeline

@@ -51,7 +51,18 @@ struct FactCollector {
             let names: String = lost.map { "\"\($0.slot)\"" }.joined(separator: ", ")
             return "logical slot \(names) cannot be carried to \"\(record.name)\": \(first.reason ?? "not known why")"
         }
+        // A server that is down already has nothing to lose by a restart.
+        assessment.restartObstacle = report?.facts?.server == nil ? nil : report?.facts?.readiness?.restartObstacle
+        assessment.takeoverObstacle = report?.facts?.readiness?.promotionObstacle ?? replayObstacle(promoting: record.name)
         return assessment
+    }
+
+    private func replayObstacle(promoting candidate: NodeName) -> String? {
+        var replicas: [NodeName: [String: Int]] = [:]
+        for record in state.dataNodes {
+            if let server = report(of: record.name)?.facts?.server, server.isInRecovery { replicas[record.name] = server.commandLineValues }
+        }
+        return replicas.removeValue(forKey: candidate).flatMap { SettingsComparison.replayObstacle(candidate: $0, otherReplicas: replicas) }
     }
 
     func slotFates(on replica: NodeName) -> [SlotForecast.Fate] {

@@ -54,6 +54,17 @@ import Testing
         #expect(CandidateSelection(q).candidates.map(\.node.name) == [name("c"), name("b")])
     }
 
+    @Test func `a replica that is not ready comes last, but never at the price of commits (SE6)`() throws {
+        let problem = Readiness.Problem(message: "syntax error", blocksRestart: true, blocksPromotion: true)
+        var q = question(["b": 900, "c": 900])
+        q.reports[name("b")]?.facts?.readiness = Readiness(problems: [problem])
+        let found = CandidateSelection(q)
+        #expect(found.candidates.map(\.node.name) == [name("c"), name("b")])
+        #expect(found.notChosen(besides: try #require(found.candidates.first)).map(\.reason).contains("SE6: not ready: syntax error"))
+        q.pledges[name("c")]?.position = at(try #require(q.pledges[name("c")]).position.timeline.rawValue, 800)
+        #expect(CandidateSelection(q).candidates.map(\.node.name) == [name("b")])
+    }
+
     @Test func `a stopped server whose disk failed is the last choice, also before a loss that is allowed (DE4, SE6)`() throws {
         var q = question(["a": 950, "b": 900, "c": 900])
         q.pledges[name("a")]?.isStopped = true

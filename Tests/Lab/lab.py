@@ -179,6 +179,8 @@ class Lab:
                 return f"{node.name} counts {status['raft']['voters']} voters"
             if self.is_synchronous and len(nodes) > 2 and (status["synchronous"]["degraded"] or status["synchronous"]["mode"] == "off"):
                 return f"{node.name} reports that commits do not wait for a replica"
+            if status["synchronous"].get("changing"):
+                return f"{node.name} reports a change of the synchronous set that is not settled"
         return None
 
     def wait_healthy(self, nodes: list[Machine], timeout: float = 180) -> None:

@@ -12,6 +12,7 @@ enum DiagnosisFixture {
         var view = ExampleCluster.healthy
         view.directives = []
         for index in view.nodes.indices { view.nodes[index].version = "1.0.0" }
+        for index in view.nodes.indices { view.nodes[index].readiness = Readiness(settings: [:]) }
         view.version = "1.0.0"
         view.featureLevel = FeatureLevel.first
         view.backups = [backup(.backup, hoursAgo: 2), backup(.drill, hoursAgo: 1)]
@@ -126,6 +127,11 @@ extension BrokenFact {
         .facts("postgres.archive") { $0.postgres?.settings[PostgresDiagnosis.unarchived] = "000000010000000000000003" },
         .facts("postgres.wal_settings") { $0.postgres?.settings["wal_level"] = "minimal" },
         .facts("postgres.supervised_by_guard") { $0.postgres?.guardedPID = nil },
+        .view("postgres.ready") {
+            $0.nodes[1].readiness?.problems = [Readiness.Problem(message: "syntax error", blocksRestart: true, blocksPromotion: true)]
+        },
+        .view("postgres.settings_match") { $0.nodes[1].readiness?.settings = ["TimeZone": "Europe/Berlin"] },
+        .view("postgres.tuning_matches") { $0.nodes[1].readiness?.settings = ["work_mem": "64MB"] },
         .view("replication.streaming") { $0.nodes[1].streaming = false },
         .view("replication.lag") { $0.nodes[1].lagBytes = 50 << 20 },
         .view("replication.slots") {

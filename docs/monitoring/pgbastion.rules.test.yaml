@@ -601,6 +601,60 @@ tests:
         alertname: PGBastionPostgresDown
         exp_alerts: []
 
+  - name: "PGBastionNotReady 1: fires"
+    interval: 15s
+    input_series:
+      - series: 'pgbastion_postgres_readiness_problems{cluster="main",instance="n1"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: PGBastionNotReady
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              instance: n1
+              severity: warning
+            exp_annotations:
+              summary: "PostgreSQL on n1 would fail at its next session, reload, restart or promotion"
+              description: "`pgbastion status` names the problem. Correct it before the next restart or failover."
+
+  - name: "PGBastionNotReady 2: quiet"
+    interval: 15s
+    input_series:
+      - series: 'pgbastion_postgres_readiness_problems{cluster="main",instance="n1"}'
+        values: '1x2 0x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: PGBastionNotReady
+        exp_alerts: []
+
+  - name: "PGBastionSettingsDiffer 1: fires"
+    interval: 15s
+    input_series:
+      - series: 'pgbastion_postgres_settings_differing{cluster="main",instance="n1"}'
+        values: '1x400'
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: PGBastionSettingsDiffer
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              instance: n1
+              severity: warning
+            exp_annotations:
+              summary: "A failover to n1 would change PostgreSQL's behavior"
+              description: "`pgbastion doctor postgres` lists the settings that differ from the primary's."
+
+  - name: "PGBastionSettingsDiffer 2: quiet"
+    interval: 15s
+    input_series:
+      - series: 'pgbastion_postgres_settings_differing{cluster="main",instance="n1"}'
+        values: '1x2 0x400'
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: PGBastionSettingsDiffer
+        exp_alerts: []
+
   - name: "PGBastionHealthCheckErrors 1: fires"
     interval: 15s
     input_series:

@@ -196,6 +196,24 @@ groups:
           summary: "PostgreSQL on {{ $labels.instance }} does not answer"
           description: "`pgbastion doctor postgres` says whether the server, the connection or pg_hba.conf is at fault. Witnesses have no checks."
 
+      - alert: PGBastionNotReady
+        expr: pgbastion_postgres_readiness_problems > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "PostgreSQL on {{ $labels.instance }} would fail at its next session, reload, restart or promotion"
+          description: "`pgbastion status` names the problem. Correct it before the next restart or failover."
+
+      - alert: PGBastionSettingsDiffer
+        expr: pgbastion_postgres_settings_differing > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "A failover to {{ $labels.instance }} would change PostgreSQL's behavior"
+          description: "`pgbastion doctor postgres` lists the settings that differ from the primary's."
+
       - alert: PGBastionHealthCheckErrors
         expr: 'increase(pgbastion_health_check_total{result="error"}[1m]) > 3'
         for: 0m

@@ -30,14 +30,17 @@ package struct ChangeChecks: Sendable {
             review.ask("no_operation_in_progress", false, or: "a restart hold is active", "wait for the daemon to come back")
         }
         review.ask("replica.has_logical_slots", replica.slotObjection)
+        review.ask("replica.can_take_over", replica.takeoverObjection)
     }
 
     /// The replicas among which a switchover without a target chooses.
     package var switchoverCandidates: [ClusterFacts.Node] {
-        facts.nodes.filter { (node: ClusterFacts.Node) -> Bool in
+        let all: [ClusterFacts.Node] = facts.nodes.filter { (node: ClusterFacts.Node) -> Bool in
             !node.isWitness && node.name != facts.primary?.name && node.assessment.standing == "ready" && !node.assessment.barred
                 && !node.isDrained && node.isStreaming && node.assessment.unfitReason == nil
         }
+        let ready: [ClusterFacts.Node] = all.filter { $0.assessment.takeoverObstacle == nil }
+        return ready.isEmpty ? all : ready
     }
 
     /// Leaves out `loss_within_limit`, which needs the positions that only the Raft leader has.
@@ -102,6 +105,7 @@ package struct ChangeChecks: Sendable {
         }
         review.ask("no_operation_in_progress", facts.operation?.isSettling == false ? operationInProgress : node.jobObjection)
         review.ask("node.healthy", node.reportObjection)
+        review.ask("node.can_restart", node.restartObjection)
     }
 
     package func reviewReinitialization(_ review: inout ChangeReview, node: ClusterFacts.Node) {
@@ -207,6 +211,18 @@ extension ClusterFacts.Node {
     /// AG26: a slot that cannot be synchronized to the new primary is lost to its consumer.
     var slotObjection: BastionError? {
         assessment.slotObstacle.map { .refusal("replica.has_logical_slots", $0, "see `pgbastion replication slots`", overridable: true) }
+    }
+
+    package var takeoverObjection: BastionError? {
+        assessment.takeoverObstacle.map {
+            .refusal("replica.can_take_over", "replica \"\(name)\" is not ready to take over: \($0)", "correct that", overridable: true)
+        }
+    }
+
+    package var restartObjection: BastionError? {
+        assessment.restartObstacle.map {
+            .refusal("node.can_restart", "PostgreSQL on \"\(name)\" would not start again: \($0)", "correct that", overridable: true)
+        }
     }
 
     var reportObjection: BastionError? {

@@ -79,6 +79,10 @@ package struct NodeAssessment: Sendable, Codable, Hashable {
     package var unverifiedData: Bool = false
     /// Why a logical slot of the primary cannot be synchronized to it.
     package var slotObstacle: String?
+    /// Why its server would not start again.
+    package var restartObstacle: String?
+    /// Why it would not work as the primary, or would stop replay on another replica.
+    package var takeoverObstacle: String?
 
     package init(standing: String) { self.standing = standing }
 }

@@ -44,6 +44,7 @@ extension NodeAgent {
         if let primary = c.state.primary, let missing = missingWAL(primary, c) { return "\(missing); \(reinit)" }
         if let why = memory.failure ?? memory.watch.failure { return why }
         guard c.guardStatus?.postmasterPID != nil else { return "its server is stopped; see the log of its daemon" }
+        if let error = c.facts?.readiness?.replicationError { return "its server does not stream: \(error)" }
         return c.facts?.sqlError ?? "its server does not stream; see PostgreSQL's log there"
     }
 

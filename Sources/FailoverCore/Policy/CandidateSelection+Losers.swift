@@ -15,6 +15,7 @@ extension CandidateSelection {
         if loser.node.tags.nofailover, !winner.node.tags.nofailover { return "SE5: tagged nofailover" }
         if loser.isSuspect, !winner.isSuspect { return "DE4: its disk or server failed a moment ago" }
         if winner.isLossless, !loser.isLossless { return "SE6: not proven lossless" }
+        if let obstacle = loser.promotionObstacle, winner.isReady { return "SE6: not ready: \(obstacle)" }
         if loser.isLossless, loser.pledge.isStopped, !winner.pledge.isStopped { return "SE6: its server is stopped" }
         if loser.pledge.storage == .full, winner.pledge.storage != .full { return "DE5: its disk is full" }
         if loser.isLossless, winner.hasSlots, !loser.hasSlots { return "AG26: it does not have every logical slot yet" }

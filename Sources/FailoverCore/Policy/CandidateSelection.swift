@@ -14,6 +14,9 @@ package struct CandidateSelection: Sendable, Hashable {
         package var isSuspect = false
         /// AG26: it has every logical slot of the last primary. false also when there is none.
         package var hasSlots = false
+        /// Its readiness check found something that a primary needs. It is still better than no primary, or than losing commits.
+        package var promotionObstacle: String?
+        var isReady: Bool { promotionObstacle == nil }
         var isCascading: Bool { node.tags.replicatefrom != nil }
     }
 
@@ -118,7 +121,8 @@ package struct CandidateSelection: Sendable, Hashable {
                 lossBytes: lossless ? 0 : loss ?? nil,
                 // Whose postmaster stands still cannot be promoted.
                 isSuspect: pledge.isStopped && q.suspects.contains(node.name) || report.facts?.refusesSessions == true,
-                hasSlots: report.slotCopies(under: q.state.primary?.token)?.allSatisfy { $0.state == .ready } ?? false))
+                hasSlots: report.slotCopies(under: q.state.primary?.token)?.allSatisfy { $0.state == .ready } ?? false,
+                promotionObstacle: report.facts?.readiness?.promotionObstacle))
     }
 
     /// SE6: mode `off` within `failover.max_lag_threshold`, or what an operator allowed. Another mode counts from the moment
@@ -137,11 +141,13 @@ package struct CandidateSelection: Sendable, Hashable {
         if a.node.tags.nofailover != b.node.tags.nofailover { return b.node.tags.nofailover }
         if a.isSuspect != b.isSuspect { return b.isSuspect }
         if a.isLossless != b.isLossless { return a.isLossless }
+        if a.isLossless, a.isReady != b.isReady { return a.isReady }
         // A running replica is promoted at once, a stopped server recovers first; nobody was promised what it has beyond the proof.
         if a.isLossless, a.pledge.isStopped != b.pledge.isStopped { return b.pledge.isStopped }
         if (a.pledge.storage == .full) != (b.pledge.storage == .full) { return b.pledge.storage == .full }
         if a.isLossless, a.hasSlots != b.hasSlots { return a.hasSlots }
         if a.pledge.position != b.pledge.position { return a.pledge.position > b.pledge.position }
+        if a.isReady != b.isReady { return a.isReady }
         let backlog: UInt64 = 64 << 20
         let slow = (a.pledge.position.lsn - a.pledge.replayed > backlog, b.pledge.position.lsn - b.pledge.replayed > backlog)
         if slow.0 != slow.1 { return slow.1 }

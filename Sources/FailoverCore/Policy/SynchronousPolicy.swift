@@ -17,7 +17,9 @@ package enum SynchronousPolicy {
         let streaming = streamingNodes(state: state, cluster: cluster, reports: reports, primary: primary, settings, now)
         let mode = wantedMode(state: state, streaming: streaming)
         let possible = wantedMembers(current: current, streaming: streaming, lostSince: lostSince, primary, state, settings, now)
-        var members = preferred(possible, state)
+        // A replica that could not take over must not be the only one that has a commit.
+        let ready: [AckRule.Member] = possible.filter { reports[$0.node]?.report.facts?.readiness?.promotionObstacle == nil }
+        var members = preferred(ready.count >= state.synchronous.wanted ? ready : possible, state)
         if !state.synchronous.isSettled {
             // D17: one change at a time, unless the members that this one waits for failed meanwhile: it would never end.
             guard current.required > possible.filter(current.members.contains).count else { return nil }

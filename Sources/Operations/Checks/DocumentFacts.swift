@@ -57,6 +57,8 @@ package struct DocumentFacts {
         assessment.unverifiedData = node.isTrue("assessment.unverified_data")
         assessment.unfitReason = node.string("assessment.unfit_reason")
         assessment.slotObstacle = node.string("assessment.slot_obstacle")
+        assessment.restartObstacle = node.string("assessment.restart_obstacle")
+        assessment.takeoverObstacle = node.string("assessment.takeover_obstacle")
         // A live replica that streams is unhealthy only while it is suspended, so a test case has said this.
         if node.isFalse("healthy"), node.isTrue("streaming"), !assessment.suspended {
             assessment.unfitReason = assessment.unfitReason ?? "it is not healthy"

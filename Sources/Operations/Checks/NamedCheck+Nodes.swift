@@ -23,6 +23,12 @@ extension NamedCheck {
             return try node.must(
                 "healthy", be: true, "\(node.name) is healthy", or: "node \(node.name) is not healthy: \(state)")
         },
+        NamedCheck("node.can_restart", "the node's readiness check finds nothing against a restart", [.ofCheck("node")]) { asked in
+            let node = try asked.node()
+            return node.result(
+                "assessment.restart_obstacle", objection: try asked.facts(of: node).restartObjection,
+                "nothing is known against restarting \(node.name)", expected: "be absent")
+        },
         NamedCheck("node.is_replica", "the node is a replica", [.ofCheck("node")]) { asked in
             let node = try asked.node()
             let role = node.string("role") ?? "unknown"

@@ -71,6 +71,13 @@ extension NamedCheck {
                 "slots", missing.isEmpty, "\(node.name) has all of them (\(slots.count))",
                 or: "\(node.name) does not have logical slot \(missing.joined(separator: ", ")) yet", expected: "have them ready")
         },
+        NamedCheck("replica.can_take_over", "the replica's readiness check finds nothing against a promotion", [.ofCheck("node")]) {
+            asked in
+            let node = try asked.node()
+            return node.result(
+                "assessment.takeover_obstacle", objection: try asked.facts(of: node).takeoverObjection,
+                "nothing is known against promoting \(node.name)", expected: "be absent")
+        },
         NamedCheck(
             "standby.ready", "the cluster of the context follows this one closely",
             [ParameterDefinition(name: "context", kind: .name, help: "context of that cluster", isRequired: true), maxLag]

@@ -28,6 +28,9 @@ package struct HealthReport: OperationOutput {
     package var node: NodeName
     package var status: String
     package var reasons: [String]
+    /// What would fail at the next connection, reload, restart or promotion; absent when nothing would. It does not change `status`,
+    /// because a load balancer must keep using a server that still serves.
+    package var readinessProblems: [String]?
     package var role: NodeRole
     package var proxyHealthy: Bool
     package var splitBrain: Bool
@@ -43,6 +46,7 @@ package struct HealthReport: OperationOutput {
         node = view.node
         status = view.health.status
         reasons = view.health.reasons
+        readinessProblems = view.node(named: view.node)?.readinessProblems
         role = view.health.role
         proxyHealthy = view.health.proxyHealthy
         splitBrain = view.splitBrain
@@ -58,6 +62,7 @@ package struct HealthReport: OperationOutput {
     init(_ node: NodeView, in view: ClusterView) {
         self.init(view)
         self.node = node.name
+        readinessProblems = node.readinessProblems
         role = node.role
         version = node.version
         proxyHealthy = node.inRotation || node.role == .primary || node.role == .witness
@@ -76,7 +81,10 @@ package struct HealthReport: OperationOutput {
         }
     }
 
-    package var text: String { (["\(node) \(status)"] + reasons.map { "  \($0)" }).joined(separator: "\n") }
+    package var text: String {
+        let problems: [String] = (readinessProblems ?? []).map { "not ready: \(VisibleText.line($0))" }
+        return (["\(node) \(status)"] + (reasons + problems).map { "  \($0)" }).joined(separator: "\n")
+    }
     package var names: [String] { [node.rawValue] }
     package var exitStatus: Int32 { status == "ok" ? 0 : 2 }
 }

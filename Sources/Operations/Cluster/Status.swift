@@ -87,6 +87,8 @@ package struct StatusOutput: OperationOutput {
         package var degraded: Bool
         package var required: Int
         package var members: [NodeName]
+        /// true while a change of the set is not settled, when a failover needs the former members too; absent otherwise.
+        package var changing: Bool?
     }
 
     package var cluster: Cluster
@@ -135,7 +137,7 @@ package struct StatusOutput: OperationOutput {
             address: view.virtualAddress.map { String($0.address.prefix { $0 != "/" }) })
         synchronous = Synchronous(
             mode: view.synchronous.mode, degraded: view.synchronous.degraded, required: view.synchronous.required,
-            members: view.synchronous.members)
+            members: view.synchronous.members, changing: view.synchronous.isChanging)
         operation = view.operation.map(OperationRow.init)
         let open = view.planRows.filter { $0.endedAt == nil }
         planned = open.isEmpty ? nil : open
@@ -172,6 +174,7 @@ package struct StatusOutput: OperationOutput {
         }
         for node in view.nodes where !node.healthy { findings.append("\(node.name) is not healthy: \(node.state)") }
         findings += view.nodes.compactMap { node in node.job.obstacle.map { "\(node.name): \($0)" } }
+        findings += view.nodes.flatMap { node in (node.readinessProblems ?? []).map { "\(node.name): \(VisibleText.line($0))" } }
         for node in view.nodes where node.healthy && node.role == .replica && node.streaming != true {
             findings.append("\(node.name) does not stream")
         }

@@ -122,8 +122,10 @@ extension DiagnosisCheck {
 
     /// Every check, category by category.
     package static let all: [DiagnosisCheck] =
-        local + config + network + raft + cluster + successors + postgres + replication + upstreams + vip + backup + security + systemd
-        + upgrade
+        [
+            local, config, network, raft, cluster, successors, postgres, ReadinessChecks.all, replication, upstreams, vip, backup, security,
+            systemd, upgrade,
+        ].flatMap { $0 }
 
     /// One check judged on one subject; what its need lacks skips it.
     package func result(on subject: DiagnosisSubject) -> DiagnosisResult {

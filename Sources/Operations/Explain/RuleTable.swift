@@ -42,6 +42,8 @@ package enum RuleTable {
         no_base_backup no base backup is running
         replay_running replay is not paused on the replica
         replica.has_logical_slots the consumers of the primary's logical slots go on when the replica takes over
+        replica.can_take_over the replica's readiness check finds nothing against a promotion
+        node.can_restart the node's readiness check finds nothing against a restart
         no_operation_in_progress no other operation is in progress
         one_primary exactly one primary serves
         loss_within_limit not more may be lost than is allowed

@@ -63,7 +63,8 @@ package enum NodeRestartOperation: CatalogueOperation {
                 name: "pending", kind: .flag, help: "only where settings wait for a restart; without a node on all of them"),
             .beginsAt,
         ],
-        risk: .disruptive, scope: .leader, checks: ["no_operation_in_progress", "node.healthy", "settings.order"], isIdempotent: false,
+        risk: .disruptive, scope: .leader, checks: ["no_operation_in_progress", "node.healthy", "node.can_restart*", "settings.order"],
+        isIdempotent: false,
         errorCodes: [.preconditionFailed, .locked, .notFound, .noLeader, .unavailable, .timeout, .failed, .invalidRequest],
         examples: [
             "pgbastion node restart node2 --yes", "pgbastion node restart --pending --yes",

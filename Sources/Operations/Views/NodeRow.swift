@@ -39,6 +39,8 @@ package struct NodeRow: Codable, Sendable, Hashable {
     package var drained: Bool?
     /// What its part in the cluster is (`node tag`), as far as that is not as usual; nil otherwise.
     package var tags: NodeTagValues?
+    /// What would fail at the next connection, reload, restart or promotion; nil when nothing would.
+    package var readinessProblems: [String]?
 
     /// A clone, rewind or restore, under way or the last one.
     package struct JobRow: Codable, Sendable, Hashable {
@@ -73,6 +75,7 @@ extension NodeRow {
         job.method = node.job.method
         job.failedMethods = node.job.failedMethods
         tags = node.tags?.unusual
+        readinessProblems = node.readinessProblems
     }
 
     /// A member of Raft that has not registered itself yet.

@@ -14,6 +14,7 @@ package final class PostgresServer: Sendable {
     private let lookSession: SQLSession
     private let hangWatch: HangWatch
     private let encryption: EncryptionTrial
+    private let readiness: ReadinessWatch
     private let reading = Mutex(Reading())
 
     private struct Reading: Sendable {
@@ -36,6 +37,7 @@ package final class PostgresServer: Sendable {
         lookSession = SQLSession(label: "doctor", parameters: parameters)
         hangWatch = HangWatch(input)
         encryption = EncryptionTrial(input)
+        readiness = ReadinessWatch(inspector: ReadinessInspector(input: input, programs: programs))
         keeper = QuarantineKeeper(input)
         worker = ServerWorker(input: input, programs: programs, reader: reader)
     }
@@ -162,6 +164,7 @@ package final class PostgresServer: Sendable {
     private func read() async -> PostgresFacts {
         var facts = await reader.read()
         encryption.complete(&facts)
+        readiness.complete(facts: &facts)
         reading.withLock { reading in
             reading.current = nil
             reading.last = facts

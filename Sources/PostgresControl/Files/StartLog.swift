@@ -53,16 +53,41 @@ final class StartLog: Sendable {
 
     /// The last line that ended the server. Sessions that were refused while it started, and the end of a receiver, did not.
     static func reason(in log: String) -> String? {
-        let lines = log.split(separator: "\n").filter { $0.contains("FATAL:") || $0.contains("PANIC:") }
-        let fatal = lines.last { line in
-            !["the database system is", "terminating", "WAL receiver", "could not connect to the primary", "could not receive data"]
-                .contains { line.contains($0) }
+        let lines = log.split(separator: "\n")
+        let fatal = lines.lastIndex { line in
+            (line.contains("FATAL:") || line.contains("PANIC:"))
+                && !["the database system is", "terminating", "WAL receiver", "could not connect to the primary", "could not receive data"]
+                    .contains { line.contains($0) }
         }
-        guard let fatal, let mark = fatal.firstRange(of: "FATAL:") ?? fatal.firstRange(of: "PANIC:") else { return nil }
-        return String(fatal[mark.upperBound...].prefix(300)).trimmedLine
+        guard let fatal, let reason = message(of: lines[fatal]) else { return nil }
+        // For a configuration file, the line before says what is wrong with it.
+        guard reason.hasSuffix("contains errors") || (reason.hasPrefix("could not load") && reason.hasSuffix("hba.conf")),
+            let cause = lines[..<fatal].last(where: { $0.contains("LOG:") }).flatMap(message(of:))
+        else { return reason }
+        return "\(reason): \(cause)"
     }
 
-    private var size: Int64? {
+    /// The last error of the WAL receiver after that size of the log.
+    func replicationError(after offset: Int64) -> String? {
+        guard let end = size, end > offset else { return nil }
+        return StartLog.replicationError(in: text(from: max(offset, end - Int64(StartLog.limit))))
+    }
+
+    static func replicationError(in log: String) -> String? {
+        let marks: [String] = ["primary server", "WAL stream", "primary and standby", "of the primary"]
+        let line: Substring? = log.split(separator: "\n").last { line in line.contains("FATAL:") && marks.contains { line.contains($0) } }
+        return line.flatMap(message(of:))
+    }
+
+    /// Without the prefix, and without a quoted word of a configuration file, which may be part of a password.
+    private static func message(of line: Substring) -> String? {
+        guard let mark = line.firstRange(of: "FATAL:") ?? line.firstRange(of: "PANIC:") ?? line.firstRange(of: "LOG:") else { return nil }
+        let text: Substring = line[mark.upperBound...]
+        let quote: Range<Substring.Index>? = text.firstRange(of: ", near token") ?? text.firstRange(of: " name=value format")
+        return String(text[..<(quote?.lowerBound ?? text.endIndex)].prefix(300)).trimmedLine
+    }
+
+    var size: Int64? {
         var status = stat()
         return stat(path, &status) == 0 ? Int64(status.st_size) : nil
     }

@@ -14,6 +14,8 @@ struct PostgresVersion: Sendable, Hashable {
     /// The column of `pg_stat_wal_receiver` with the flushed position.
     var receiverFlushColumn: String { major >= 13 ? "flushed_lsn" : "received_lsn" }
     var hasBaseBackupProgress: Bool { major >= 13 }
+    /// `pg_ident_file_mappings`.
+    var hasIdentView: Bool { major >= 15 }
     var hasRecoveryPrefetch: Bool { major >= 15 }
     /// It carries logical slots with the flag `failover` to its replicas itself.
     var syncsSlots: Bool { major >= 17 }

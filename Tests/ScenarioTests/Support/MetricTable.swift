@@ -61,6 +61,7 @@ struct MetricRow: Sendable {
         MetricRow(["vip_transitions_total"], .counter, ["direction": ["acquired", "lost"]]),
         MetricRow(["raft_leader_changes_total"], .counter),
         MetricRow(["postgres_up", "postgres_is_primary", "primary_lease_remaining_seconds"], .gauge),
+        MetricRow(["postgres_readiness_problems", "postgres_settings_differing"], .gauge),
         MetricRow(["replica_streaming", "replication_lag_seconds"], .gauge, ["node": []]),
         MetricRow(
             ["proxy_backend_connections_active"], .gauge, ["backend": ["node1", "node2", "node3"], "port_type": ports]),

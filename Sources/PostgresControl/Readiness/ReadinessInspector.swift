@@ -1,0 +1,108 @@
+import ClusterModel
+
+/// Runs the readiness check in a new session: when the server or one of its configuration files has changed, and otherwise seldom.
+/// It has a queue of its own, so a hung tablespace delays no health check.
+actor ReadinessInspector {
+    /// Limit: between two checks, without and with a problem.
+    private static let interval: Duration = .seconds(15)
+    private static let problemInterval: Duration = .seconds(2)
+
+    private let input: PostgresSettingsInput
+    private let programs: ProgramRunner
+    private let session: SQLSession
+    private let executor: QueueExecutor
+    private var result: Readiness = Readiness()
+    private var last: (at: ContinuousClock.Instant, start: String?, isSettled: Bool)?
+    private var stamps: [String: FileStamp?] = [:]
+    /// PostgreSQL's verdict on the values that a reload could not apply; no error means that they only need a restart.
+    private var verdict: (values: [String], error: String?) = ([], nil)
+    /// The size of PostgreSQL's log when replication last worked.
+    private var logOffset: Int64?
+
+    nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+    init(input: PostgresSettingsInput, programs: ProgramRunner) {
+        self.input = input
+        self.programs = programs
+        executor = QueueExecutor(label: "pgbastion.readiness")
+        session = SQLSession(label: "readiness", executor: executor) { LocalConnection.parameters(input, timeout: input.healthTimeout) }
+    }
+
+    /// - Parameter server: nil when it does not answer.
+    func inspect(server: ServerFacts?) async -> Readiness {
+        let haveFilesChanged: Bool = stamps.contains { FileStamp($0.key) != $0.value }
+        guard let server else {
+            // What keeps it from starting is still so, until somebody edits the files.
+            result = Readiness(problems: haveFilesChanged ? [] : result.problems.filter(\.blocksRestart))
+            last = nil
+            return result
+        }
+        let isWaitingForWAL: Bool = server.isInRecovery && server.receiver?.status != "streaming"
+        if !isWaitingForWAL || logOffset == nil { logOffset = input.starts.size }
+        result.replicationError = isWaitingForWAL ? logOffset.flatMap(input.starts.replicationError(after:)) : nil
+        let isDue: Bool =
+            last.map {
+                let interval: Duration = $0.isSettled ? ReadinessInspector.interval : ReadinessInspector.problemInterval
+                return $0.start != server.postmasterStartedAt || ContinuousClock.now - $0.at >= interval
+            } ?? true
+        guard isDue || haveFilesChanged else { return result }
+        await check()
+        // A reload usually follows an edit, and changes the running values.
+        last = (.now, server.postmasterStartedAt, result.problems.isEmpty && !haveFilesChanged)
+        return result
+    }
+
+    private func check() async {
+        guard let version = DataDirectory.version(input.dataDirectory) else { return }
+        // Taken first, so that an edit during the check causes another one.
+        stamps = Dictionary(uniqueKeysWithValues: stamps.keys.map { ($0, FileStamp($0)) })
+        let tables: [SQLTable]
+        do {
+            let query: ReadinessQuery = ReadinessQuery(version: version, replicationUser: input.replicationUser)
+            tables = try await session.run(query.batch, within: input.healthTimeout)
+        } catch {
+            await session.close()
+            if let problem = ReadinessInspector.problem(of: error) { result.problems = [problem] }
+            return
+        }
+        await session.close()
+        guard let answer = ReadinessQuery.read(tables: tables, replicationUser: input.replicationUser) else { return }
+        for file in answer.files where stamps[file] == nil { stamps.updateValue(FileStamp(file), forKey: file) }
+        let files: StartRequirements = StartRequirements(
+            input: input, nextValues: answer.nextValues, libraryDirectory: answer.libraryDirectory)
+        let invalid: [Readiness.Problem] = await invalidValue(in: answer).map { [$0] } ?? []
+        result.problems = (answer.problems + invalid + files.problems).prefix(10).map { (problem: Readiness.Problem) -> Readiness.Problem in
+            var short: Readiness.Problem = problem
+            short.message = String(problem.message.prefix(400)).trimmedLine
+            return short
+        }
+        result.settings = answer.settings ?? result.settings
+    }
+
+    /// A server that is slow, starting or stopping says nothing about its readiness.
+    private static func problem(of failure: SQLFailure) -> Readiness.Problem? {
+        let isRefused: Bool = failure.kind == .notConnected && failure.message.contains("FATAL:")
+        if isRefused, let reason = StartLog.reason(in: failure.message) {
+            return Readiness.Problem(message: "a new session fails: \(reason)", blocksRestart: false, blocksPromotion: true)
+        }
+        // Classes 58 and F0: a configuration file cannot be read at all. 42501: not by this user.
+        guard let state = failure.state, state.hasPrefix("58") || state.hasPrefix("F0") || state == "42501" else { return nil }
+        return Readiness.Problem(message: failure.message, blocksRestart: true, blocksPromotion: true)
+    }
+
+    /// `postgres -C` reads the files as a start does.
+    private func invalidValue(in answer: ReadinessQuery.Answer) async -> Readiness.Problem? {
+        if answer.unappliedValues.isEmpty { verdict = ([], nil) }
+        if verdict.values != answer.unappliedValues {
+            do {
+                let arguments: [String] = ["-C", "port", "-D", input.dataDirectory, "-c", "config_file=\(answer.configFile)"]
+                let run: ProgramResult = try await programs.run("postgres", arguments, within: .seconds(10))
+                verdict = (answer.unappliedValues, run.succeeded ? nil : StartLog.reason(in: run.errors.joined(separator: "\n")))
+            } catch {
+                // `StartRequirements` reports a missing program; after a timeout the next check tries again.
+                return nil
+            }
+        }
+        return verdict.error.map { Readiness.Problem(message: $0, blocksRestart: true, blocksPromotion: false) }
+    }
+}

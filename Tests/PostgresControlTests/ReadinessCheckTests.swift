@@ -1,0 +1,106 @@
+import ClusterModel
+import FoundationEssentials
+import Glibc
+import PostgresTestKit
+import Testing
+import Waiting
+
+@testable import PostgresControl
+
+@Suite(.serialized, .timeLimit(.minutes(2)))
+struct ReadinessCheckTests {
+    private static func append(_ text: String, to path: String) throws {
+        try (String(contentsOfFile: path, encoding: .utf8) + text + "\n").write(toFile: path, atomically: false, encoding: .utf8)
+    }
+
+    /// Waits until the node reports exactly as many problems as there are fragments, each with its fragment.
+    private static func problems(of node: TestNode, containing fragments: [String]) async -> [Readiness.Problem] {
+        var found: [Readiness.Problem] = []
+        let isSeen = await Eventually.holds {
+            guard let readiness = await node.adapter.facts().readiness, readiness.settings != nil else { return false }
+            found = readiness.problems
+            return found.count == fragments.count && zip(found, fragments).allSatisfy { $0.message.contains($1) }
+        }
+        #expect(isSeen, "wanted \(fragments), found \(found.map(\.message))")
+        return found
+    }
+
+    @Test func `what would fail a reload or a restart is found while the server runs, and forgotten when it is corrected`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                let data = node.input.dataDirectory
+                let file = data + "/postgresql.auto.conf"
+                let original = try String(contentsOfFile: file, encoding: .utf8)
+                // A valid value that needs a restart is no problem.
+                try Self.append("shared_buffers = 64MB", to: file)
+                _ = await Self.problems(of: node, containing: [])
+
+                try Self.append("work_mme = 64MB", to: file)
+                let unknown = await Self.problems(of: node, containing: [#"unrecognized configuration parameter "work_mme""#])
+                #expect(unknown.allSatisfy { $0.blocksRestart && $0.blocksPromotion })
+
+                try original.write(toFile: file, atomically: false, encoding: .utf8)
+                try Self.append("work_mem = 'plenty'\nshared_preload_libraries = 'pg_stat_statements, absent'", to: file)
+                try Self.append("host all all 10.9.9.9/32 md6", to: data + "/pg_hba.conf")
+                chmod(data, 0o755)
+                let start = await Self.problems(
+                    of: node,
+                    containing: [#"authentication method "md6""#, #""work_mem": "plenty""#, "invalid permissions", #"library "absent""#])
+                #expect(start.map(\.blocksRestart) == [true, true, true, true])
+                #expect(start.map(\.blocksPromotion) == [true, false, false, false])
+
+                chmod(data, 0o700)
+                let rules = try String(contentsOfFile: data + "/pg_hba.conf", encoding: .utf8).replacing("md6", with: "md5")
+                try rules.write(toFile: data + "/pg_hba.conf", atomically: false, encoding: .utf8)
+                try original.write(toFile: file, atomically: false, encoding: .utf8)
+                _ = await Self.problems(of: node, containing: [])
+            }
+        }
+    }
+
+    @Test func `a new session that fails is found although the open ones work, and secrets in settings are not reported`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                let file = node.input.dataDirectory + "/postgresql.auto.conf"
+                try Self.append("timezone = 'Europe/Berlin'\nstatement_timeout = '1h'\nssl_passphrase_command = 'echo hunter2'", to: file)
+                #expect(node.server.query("SELECT pg_reload_conf()") == "t")
+                #expect(await Eventually.holds { await node.adapter.facts().readiness?.settings?["TimeZone"] == "Europe/Berlin" })
+                let settings = await node.adapter.facts().readiness?.settings ?? [:]
+                #expect(settings["statement_timeout"] == "1h" && settings["port"] == nil && !"\(settings)".contains("hunter2"))
+
+                try Self.append("session_preload_libraries = 'absent'", to: file)
+                #expect(node.server.query("SELECT pg_reload_conf()") == "t")
+                _ = await Self.problems(of: node, containing: [#"a new session fails: could not access file "absent""#])
+                #expect(await node.adapter.facts().server != nil)
+            }
+        }
+    }
+
+    @Test func `the log's reason for a refused start names the wrong line, but no word of it`() {
+        let unknown = """
+            [1] LOG:  unrecognized configuration parameter "work_mme" in file "/d/postgresql.conf" line 1
+            [1] FATAL:  configuration file "/d/postgresql.conf" contains errors
+            """
+        #expect(StartLog.reason(in: unknown)?.hasSuffix(#"parameter "work_mme" in file "/d/postgresql.conf" line 1"#) == true)
+        let syntax = """
+            [1] LOG:  syntax error in file "/d/postgresql.conf" line 3, near token "hunter2"
+            [1] FATAL:  configuration file "/d/postgresql.conf" contains errors
+            """
+        #expect(StartLog.reason(in: syntax)?.hasSuffix(#"syntax error in file "/d/postgresql.conf" line 3"#) == true)
+    }
+
+    @Test func `the WAL receiver's last error is told from the errors of sessions`() {
+        let log = """
+            [2] FATAL:  could not connect to the primary server: FATAL:  password authentication failed for user "replicator"
+            [3] FATAL:  role "app" does not exist
+            """
+        #expect(
+            StartLog.replicationError(in: log)
+                == #"could not connect to the primary server: FATAL:  password authentication failed for user "replicator""#)
+        #expect(StartLog.replicationError(in: #"[3] FATAL:  role "app" does not exist"#) == nil)
+    }
+}
