@@ -173,9 +173,9 @@ struct TextTests {
         input.dataDirectory = directory.path
         let layout = ConfigurationLayout(input, major: 15)
         func level(_ control: ControlData? = nil, hasLogicalSlots: Bool = false) -> String? {
-            let own = OperatorSettings.value(of: "wal_level", layout, input)
+            let own = OperatorSettings.commandLineValues(layout: layout, input: input)
             let command = PostmasterCommand(
-                input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(nil, walLevel: own),
+                input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(nil, own: own),
                 hasLogicalSlots: hasLogicalSlots)
             return command.arguments.first { $0.hasPrefix("wal_level=") }
         }

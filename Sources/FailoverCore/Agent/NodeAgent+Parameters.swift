@@ -8,6 +8,12 @@ extension NodeAgent {
         return c.state.postgresParameters?.version ?? 0
     }
 
+    /// D58: PostgreSQL paused replay because the primary has larger settings. Only a restart helps, and a standby starts with
+    /// what its WAL requires. During maintenance it would not be started again (AG12).
+    func needsLargerSettings(_ c: AgentContext) -> Bool {
+        c.server?.insufficientSettings != nil && c.guardStatus?.state == .standby && !c.isAppointed && c.state.paused == nil
+    }
+
     /// AG21, D58: what must not be smaller on a replica is raised there first. Until every ready replica runs with the new
     /// value, the primary starts with what it runs with now. (Lowered it is on the primary first: a standby never starts with
     /// less than what its WAL was written under.)

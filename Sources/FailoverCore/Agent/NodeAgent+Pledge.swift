@@ -13,11 +13,15 @@ extension NodeAgent {
         // A settings job that is under way may set the receiver free again: it ends first.
         guard memory.pledgeJob == nil, memory.job == nil else { return steps }
         if let server = c.server, server.isInRecovery {
+            // The pledge of a paused replica would exclude it from this failover.
+            if needsLargerSettings(c) { return steps }
             if memory.receivedBallot == ballot {
                 if c.pledgedBallot >= ballot, let received = memory.received {
                     memory.pledgeAnswered = true
                     steps.append(.answerPledge(answer(ballot, running: received, server, c)))
                 }
+            } else if memory.pledgeFailures.requireShutdown(for: ballot) {
+                steps.append(.order(.stop(budgetMilliseconds: 3000)))
             } else {
                 steps.append(.act(.stopReceiver(settings(upstream: nil, c))))
             }

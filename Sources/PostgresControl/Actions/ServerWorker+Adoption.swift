@@ -6,9 +6,12 @@ extension ServerWorker {
     func learnRunning() async throws(BastionError) {
         let names = AdoptedConfiguration.names(major: try version().major) + ["config_file", "hba_file", "ident_file"]
         let list = names.map(ServerWorker.literal).joined(separator: ", ")
-        let rows = try await query("SELECT name, setting FROM pg_settings WHERE name IN (\(list))", "read the server's settings").rows
+        let question: String = "SELECT name, setting, source FROM pg_settings WHERE name IN (\(list))"
         var settings: [String: String] = [:]
-        for row in rows { if let name = row[0] { settings[name] = row[1] } }
+        for row in try await query(question, "read the server's settings").rows {
+            guard let name = row[0], !AdoptedConfiguration.sizes.contains(name) || row[2] != "configuration file" else { continue }
+            settings[name] = row[1]
+        }
         let layout = try layout()
         var found = AdoptedConfiguration(
             configFile: settings.removeValue(forKey: "config_file") ?? layout.configFile,
@@ -24,13 +27,7 @@ extension ServerWorker {
     func learnStopped(_ layout: ConfigurationLayout, dataDirectory: String) async throws(BastionError) {
         guard let text = try DurableFiles.read(layout.configFile), !text.contains(LocalConfiguration.includeMark) else { return }
         let names = AdoptedConfiguration.names(major: DataDirectory.version(dataDirectory)?.major ?? 15)
-        try await learn(names, layout, dataDirectory: dataDirectory)
-    }
-
-    /// A directory that was cloned or made by us: its own file may still ask for more than our defaults.
-    func learnSizesOnce(_ layout: ConfigurationLayout) async throws(BastionError) {
-        guard !DurableFiles.exists(input.adoptedFile) else { return }
-        try await learn(PostmasterCommand.ownedDefaults.keys.sorted(), layout, dataDirectory: input.dataDirectory)
+        try await learn(names.filter { !AdoptedConfiguration.sizes.contains($0) }, layout, dataDirectory: dataDirectory)
     }
 
     private func learn(_ names: [String], _ layout: ConfigurationLayout, dataDirectory: String) async throws(BastionError) {

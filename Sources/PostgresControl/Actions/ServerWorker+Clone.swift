@@ -152,11 +152,23 @@ extension ServerWorker {
         }
     }
 
+    /// The database for connections that have no fallback. If the source does not answer, their own error says why.
+    func database(on source: PostgresEndpoint) async -> String {
+        let session: SQLSession = remoteSession(source, user: input.rewindUser)
+        do {
+            let name: String? = try await session.run("SELECT current_database()", within: .seconds(3)).first?.value
+            await session.close()
+            return name ?? input.database
+        } catch {
+            return input.database
+        }
+    }
+
     func remoteSession(_ source: PostgresEndpoint, user: String, replication: Bool = false) -> SQLSession {
         let input = self.input
-        return SQLSession(label: "remote") {
+        return SQLSession(label: "remote", database: replication ? .exact : .withFileAccess) {
             var parameters = [
-                "host": source.host, "port": "\(source.port)", "user": user, "dbname": "postgres",
+                "host": source.host, "port": "\(source.port)", "user": user, "dbname": input.database,
                 "passfile": input.jobPassfile, "application_name": "pgbastion",
                 "options": SessionOptions.anywhere, "client_encoding": "UTF8",
             ]

@@ -26,7 +26,7 @@ extension ServerWorker {
             return
         }
         let input = self.input
-        let session = SQLSession(label: "slots") {
+        let session = SQLSession(label: "slots", database: .exact) {
             var parameters = LocalConnection.parameters(input, timeout: .seconds(60))
             parameters["dbname"] = consumer.database
             return parameters

@@ -71,9 +71,9 @@ extension ServerWorker {
         let adopted = try AdoptedConfiguration.read(input.adoptedFile)
         try adopted?.makeDirectories()
         let layout = try layout()
-        let own = OperatorSettings.value(of: PostgresParameterRules.walLevel, layout, input)
+        let own = OperatorSettings.commandLineValues(layout: layout, input: input)
         var command = PostmasterCommand(
-            input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(adopted, walLevel: own),
+            input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(adopted, own: own),
             hasLogicalSlots: try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true })
         let variables = ServerEnvironment.inherited().merging(try ServerEnvironment.read(input, major: try version().major)) { $1 }
         for (name, value) in variables.sorted(by: { $0.key < $1.key }) {

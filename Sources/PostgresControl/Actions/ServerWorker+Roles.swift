@@ -3,6 +3,8 @@ import ClusterModel
 extension ServerWorker {
     /// AG23: makes the replication and the rewind role, and gives them our passwords as SCRAM verifiers.
     func ensureRoles() async throws(BastionError) {
+        // Privileges are granted per database, and the session may still be in a fallback database.
+        await session.close()
         guard try await query("SELECT pg_is_in_recovery()", "ask for the server's role").value == "f" else {
             throw BastionError(.preconditionFailed, "cannot make roles: the server is a replica")
         }
@@ -12,7 +14,8 @@ extension ServerWorker {
             input.replicationUser, "LOGIN REPLICATION", secrets.replicationPassword, secrets.replicationVerifier)
         secrets.rewindVerifier = try await ensureRole(
             input.rewindUser, "LOGIN", secrets.rewindPassword, secrets.rewindVerifier)
-        try await grantConnect()
+        try await grantConnect(to: input.rewindUser)
+        if try version().syncsSlots { try await grantConnect(to: input.replicationUser) }
         try await grantRewindFunctions()
         try store.save(secrets)
     }
@@ -39,21 +42,25 @@ extension ServerWorker {
             throw error.error("could not encrypt the password of role \"\(name)\"")
         }
         try await query(
-            "ALTER ROLE \(role) \(lasting) PASSWORD \(ServerWorker.literal(verifier))", "set up role \"\(name)\"")
+            """
+            SET LOCAL pg_stat_statements.track_utility = off;
+            ALTER ROLE \(role) \(lasting) PASSWORD \(ServerWorker.literal(verifier))
+            """, "set up role \"\(name)\"")
         return verifier
     }
 
-    /// By name: hardened servers take the right from PUBLIC. Replication connections belong to no database.
-    private func grantConnect() async throws(BastionError) {
-        let named = try await query(
+    /// By name: hardened servers take the right from PUBLIC. Only slot synchronization needs it for the replication role.
+    private func grantConnect(to user: String) async throws(BastionError) {
+        let missing: SQLTable = try await query(
             """
-            SELECT EXISTS (SELECT FROM pg_database d, aclexplode(d.datacl) a JOIN pg_roles r ON r.oid = a.grantee
-              WHERE d.datname = 'postgres' AND a.privilege_type = 'CONNECT' AND r.rolname = \(ServerWorker.literal(input.rewindUser)))
-            """, "look at the privileges of role \"\(input.rewindUser)\"")
-        guard named.value != "t" else { return }
+            SELECT datname FROM pg_database d WHERE datname = current_database()
+              AND NOT EXISTS (SELECT FROM aclexplode(d.datacl) a JOIN pg_roles r ON r.oid = a.grantee
+                WHERE a.privilege_type = 'CONNECT' AND r.rolname = \(ServerWorker.literal(user)))
+            """, "look at the privileges of role \"\(user)\"")
+        guard let database = missing.value else { return }
         try await query(
-            "GRANT CONNECT ON DATABASE postgres TO \(ServerWorker.identifier(input.rewindUser))",
-            "let role \"\(input.rewindUser)\" connect")
+            "GRANT CONNECT ON DATABASE \(ServerWorker.identifier(database)) TO \(ServerWorker.identifier(user))",
+            "let role \"\(user)\" connect")
     }
 
     /// The functions `pg_rewind` calls on its source (PostgreSQL manual, pg_rewind).

@@ -63,9 +63,17 @@ extension ServerWorker {
                 throw BastionError(
                     .timeout, "could not learn the received position", detail: "local WAL is still being replayed after 60 s")
             }
+            if event == "RecoveryPause" { try await requireSufficientSettings() }
             if patience.isOver { await freeReplay(resumes: false) }
             if quiet < 2 { await pause(.milliseconds(10)) }
         }
+    }
+
+    /// D58: replay that PostgreSQL itself paused continues only after a restart.
+    private func requireSufficientSettings() async throws(BastionError) {
+        guard let names = await reader.read().server?.insufficientSettings else { return await pause(.milliseconds(100)) }
+        throw BastionError(
+            .invalidConfiguration, "could not replay local WAL", detail: "lower than on the primary: \(names.joined(separator: ", "))")
     }
 
     private func receivedPosition() async throws(BastionError) -> ReceivedPosition {
@@ -93,7 +101,6 @@ extension ServerWorker {
         guard !settings.synchronousStandbyNames.isEmpty else { return try await applySettings(settings) }
         var waiting = settings
         waiting.synchronousStandbyNames = SettingsFile.placeholder
-        try await applySettings(waiting)
         let input = self.input
         let prober = SQLSession(label: "probe") {
             var parameters = LocalConnection.parameters(input)
@@ -101,6 +108,7 @@ extension ServerWorker {
             return parameters
         }
         do {
+            try await applySettings(waiting)
             try await observeWait(prober)
         } catch {
             // The placeholder must not stay: every commit would wait. Nor may the wanted names stand there unproven: with

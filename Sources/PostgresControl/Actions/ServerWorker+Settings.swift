@@ -11,7 +11,6 @@ extension ServerWorker {
         let layout = try layout()
         try await learnStopped(layout, dataDirectory: input.dataDirectory)
         try await writeWhileStopped(settings)
-        try await learnSizesOnce(layout)
         try DurableFiles.update("", at: input.standbySignal)
         try DurableFiles.flushDirectory(input.dataDirectory)
     }
@@ -78,7 +77,11 @@ extension ServerWorker {
             settings.carriesSlots = SlotSettings.areCarried(by: try DurableFiles.read(input.settingsFile) ?? "")
         }
         let own = try await encryptionSettings(settings).merging(keptForArchive(settings)) { own, _ in own }
-        let file = SettingsFile(settings, input: input, version: try version(), own: own)
+        var resolved: PostgresSettingsInput = input
+        if let upstream = settings.upstream, !upstream.isOutside, try version().syncsSlots {
+            resolved.database = await databaseInUse(upstream: upstream)
+        }
+        let file = SettingsFile(settings, input: resolved, version: try version(), own: own)
         enforcesTLS = settings.enforcesTLS == true
         // Closed first and opened last: no moment with a password and without the settings that belong to it.
         if settings.upstream == nil { try store.writePassfiles(forReceiver: false, lasting: lasting) }
@@ -88,6 +91,17 @@ extension ServerWorker {
         try configuration(try layout()).apply()
         if settings.upstream != nil { try store.writePassfiles(forReceiver: true, lasting: lasting) }
         return file
+    }
+
+    /// For `primary_conninfo`, which has no fallback. A running replica has the same databases as its upstream.
+    private func databaseInUse(upstream: PostgresEndpoint) async -> String {
+        guard input.database != DatabaseChoice.standard else { return input.database }
+        guard DataDirectory.hasPostmaster(input.dataDirectory) else { return await database(on: upstream) }
+        do {
+            return try await query("SELECT current_database()", "ask for the database").value ?? input.database
+        } catch {
+            return input.database
+        }
     }
 
     /// `ALTER SYSTEM RESET` for names that `postgresql.auto.conf` would override: PostgreSQL's lock keeps an operator's change
@@ -112,19 +126,24 @@ extension ServerWorker {
     /// - Parameter tolerated: Managed parameters of the cluster: PostgreSQL kept their old values, which `pgconfig diff` shows,
     ///   and nothing that fences or promotes may wait for them.
     func reload(_ file: SettingsFile, tolerating tolerated: Set<String> = []) async throws(BastionError) {
-        try await query("SELECT pg_reload_conf()", "reload the settings")
+        // After a syntax error or an unknown name PostgreSQL applies no line at all.
+        let reloaded: SQLTable = try await query(
+            "SELECT pg_reload_conf() WHERE EXISTS (SELECT FROM pg_file_settings WHERE applied)", "reload the settings")
+        guard !reloaded.rows.isEmpty else {
+            throw BastionError(
+                .invalidConfiguration, "could not reload PostgreSQL's configuration files",
+                detail: try await fileErrors(anywhere: true).map(\.message).joined(separator: "; "),
+                hint: "correct the file; the reload is retried automatically")
+        }
         let deadline = Deadline.after(.seconds(5))
         while true {
             if try await newSessionShows(file) { break }
-            guard !deadline.isOver else {
-                let refused = try await refusedSettings(anywhere: true)
-                throw notTaken(refused.isEmpty ? "another file overrides them" : refused.joined(separator: ", "))
-            }
+            guard !deadline.isOver else { throw notTaken(try await fileErrors(anywhere: true).map(\.message)) }
             await pause(.milliseconds(2))
         }
         // PostgreSQL applies what it can; the fingerprint alone does not prove that every line was good.
-        let refused = try await refusedSettings(anywhere: false).filter { !tolerated.contains($0) }
-        if !refused.isEmpty { throw notTaken(refused.joined(separator: ", ")) }
+        let refused = try await fileErrors(anywhere: false).filter { !tolerated.contains($0.name) }
+        if !refused.isEmpty { throw notTaken(refused.map(\.message)) }
     }
 
     private func newSessionShows(_ file: SettingsFile) async throws(BastionError) -> Bool {
@@ -145,23 +164,26 @@ extension ServerWorker {
         }
     }
 
-    /// Names of settings that PostgreSQL refused; values stay out, since a connection string may be one.
+    /// PostgreSQL's errors for the configuration files; values stay out, since a connection string may be one.
     ///
     /// - Parameter anywhere: false looks at our own file only.
-    private func refusedSettings(anywhere: Bool) async throws(BastionError) -> [String] {
+    private func fileErrors(anywhere: Bool) async throws(BastionError) -> [(name: String, message: String)] {
         let place = anywhere ? "true" : "f.sourcefile = \(ServerWorker.literal(input.settingsFile))"
         return try await query(
             """
-            SELECT DISTINCT coalesce(f.name, 'line ' || f.sourceline) FROM pg_file_settings f
+            SELECT f.name, concat(f.error, ' "' || f.name || '"', ' in file "' || f.sourcefile || '" line ' || f.sourceline)
+            FROM pg_file_settings f
             WHERE f.error IS NOT NULL AND \(place)
               AND NOT EXISTS (SELECT FROM pg_settings s WHERE s.name = f.name AND s.pending_restart)
+            ORDER BY f.seqno
             """, "read the errors of the settings files"
-        ).rows.compactMap { $0[0] }.sorted()
+        ).rows.map { (name: $0[0] ?? "", message: $0[1] ?? "") }
     }
 
-    private func notTaken(_ refused: String) -> BastionError {
+    private func notTaken(_ errors: [String]) -> BastionError {
         BastionError(
-            .failed, "could not apply the settings of \"\(input.settingsFile)\"", detail: "refused: \(refused)",
+            .failed, "could not apply the settings of \"\(input.settingsFile)\"",
+            detail: errors.isEmpty ? "another file overrides them" : errors.joined(separator: "; "),
             hint: "compare with the view pg_file_settings")
     }
 

@@ -14,7 +14,8 @@ actor FactsReader {
     private var histories: [TimelineID: [TimelineSwitch]] = [:]
     private var postmasterWatch = PostmasterWatch()
     private var operatorsTLS: (readAt: String, isMentioned: Bool)?
-    private var operatorsLevel: (readAt: String, value: String?)?
+    private var operatorsValues: (readAt: String, values: OperatorSettings.CommandLineValues)?
+    private var roleCheck: RoleCheck = RoleCheck()
     private var query: (version: PostgresVersion, query: FactsQuery)?
     /// What the server said last, and what it means: an idle server says the same each time.
     private var understood: (tables: [SQLTable], answer: FactsQuery.Answer)?
@@ -44,14 +45,12 @@ actor FactsReader {
         return isMentioned
     }
 
-    /// The `wal_level` of the operator's files, which counts while the cluster has none.
-    private func ownLevel(_ readAt: String) -> String? {
-        if let known = operatorsLevel, known.readAt == readAt { return known.value }
-        guard let version = version() else { return nil }
-        let layout = ConfigurationLayout(input, major: version.major)
-        let value = OperatorSettings.value(of: PostgresParameterRules.walLevel, layout, input)
-        operatorsLevel = (readAt, value)
-        return value
+    /// Read once for each reload.
+    private func ownValues(readAt: String, version: PostgresVersion) -> OperatorSettings.CommandLineValues {
+        if let known = operatorsValues, known.readAt == readAt { return known.values }
+        let values = OperatorSettings.commandLineValues(layout: ConfigurationLayout(input, major: version.major), input: input)
+        operatorsValues = (readAt, values)
+        return values
     }
 
     func read() async -> PostgresFacts {
@@ -95,7 +94,10 @@ actor FactsReader {
             do {
                 let answer = try await ask(query(for: version))
                 facts.control = answer.control
-                facts.server = try completed(answer)
+                var server: ServerFacts = try completed(answer, version: version)
+                server.insufficientSettings = await insufficientSettings(of: server)
+                server.roleProblems = await roleProblems(of: server)
+                facts.server = server
                 if facts.server?.encryption?.isForMembers == true, decidesAboutTLS(answer.filesReadAt, version) {
                     facts.server?.encryption?.isForMembers = nil
                 }
@@ -113,6 +115,33 @@ actor FactsReader {
             facts.sqlError = facts.refusal?.reason ?? "the server does not run"
         }
         facts.control = await controlData()?.file
+    }
+
+    /// D58: PostgreSQL writes the primary's values into the control file before it pauses, which distinguishes an operator's pause.
+    private func insufficientSettings(of server: ServerFacts) async -> [String]? {
+        guard server.isReplayPaused, let running = server.commandLineValues, let control = await controlData() else { return nil }
+        let names: [String] = PostmasterCommand.insufficientSettings(running: running, control: control)
+        return names.isEmpty ? nil : names
+    }
+
+    private func roleProblems(of server: ServerFacts) async -> [String]? {
+        guard !server.isInRecovery else {
+            roleCheck = RoleCheck()
+            return nil
+        }
+        guard roleCheck.begin(transactions: server.transactions, now: .now) else { return roleCheck.problems }
+        do {
+            guard let secrets = try SecretStore(input: input).load() else { return nil }
+            let tables: [SQLTable] = try await session.run(RoleCheck.query(input: input), within: .milliseconds(500))
+            let isKnown: Bool = roleCheck.problems != nil
+            roleCheck.finish(tables: tables, secrets: secrets, input: input)
+            // Privileges are granted per database, and this session may still be in a fallback database.
+            if !isKnown, roleCheck.problems != nil { await session.close() }
+        } catch {
+            // This must not fail the health check. It is repeated after one interval.
+            roleCheck = RoleCheck()
+        }
+        return roleCheck.problems
     }
 
     private func ask(_ query: FactsQuery) async throws(SQLFailure) -> FactsQuery.Answer {
@@ -138,7 +167,7 @@ actor FactsReader {
         return new
     }
 
-    private func completed(_ answer: FactsQuery.Answer) throws(BastionError) -> ServerFacts {
+    private func completed(_ answer: FactsQuery.Answer, version: PostgresVersion) throws(BastionError) -> ServerFacts {
         var server = answer.server
         let waiting = PostmasterCommand.differences(of: answer.foreign, input: input)
         if !waiting.isEmpty {
@@ -147,7 +176,7 @@ actor FactsReader {
         }
         let adopted = try adoptedConfiguration()
         server.commandLineWanted = try CommandLineFile.next(
-            input, adopted: AdoptedConfiguration.settings(adopted, walLevel: ownLevel(answer.filesReadAt)))
+            input, adopted: AdoptedConfiguration.settings(adopted, own: ownValues(readAt: answer.filesReadAt, version: version)))
         if server.isInRecovery {
             server.foundInRecovery = adopted?.foundInRecovery
             let position = max(server.receivedLSN ?? .zero, server.replayedLSN ?? .zero)

@@ -9,7 +9,7 @@ enum LocalConnection {
         return [
             // A server that we did not start has its socket where its own configuration says.
             "host": DataDirectory.socketDirectory(input.dataDirectory) ?? input.socketDirectory, "port": "\(input.port)",
-            "user": input.superuser, "dbname": "postgres",
+            "user": input.superuser, "dbname": input.database,
             "application_name": "pgbastion", "options": SessionOptions.text(options), "passfile": ProgramRunner.noPassfile,
             "client_encoding": "UTF8",
             "sslmode": "disable", "gssencmode": "disable",

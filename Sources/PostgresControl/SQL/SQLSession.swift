@@ -9,14 +9,20 @@ import Glibc
 actor SQLSession {
     private let parameters: @Sendable () -> [String: String]
     private let executor: QueueExecutor
+    private let databaseChoice: DatabaseChoice
     private var connection: OpaquePointer?
+    private var isInTemplate: Bool = false
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
     /// - Parameters:
     ///   - executor: Of the one actor that uses this session; nil: it has a queue of its own.
     ///   - parameters: Asked anew for each connection.
-    init(label: String, executor: QueueExecutor? = nil, parameters: @escaping @Sendable () -> [String: String]) {
+    init(
+        label: String, executor: QueueExecutor? = nil, database: DatabaseChoice = .withFallback,
+        parameters: @escaping @Sendable () -> [String: String]
+    ) {
+        databaseChoice = database
         self.parameters = parameters
         self.executor = executor ?? QueueExecutor(label: "pgbastion.sql.\(label)")
     }
@@ -29,6 +35,7 @@ actor SQLSession {
     func run(_ batch: String, within timeout: Duration) throws(SQLFailure) -> [SQLTable] {
         let deadline = Deadline.after(timeout)
         let wasOpen = connection != nil
+        defer { if isInTemplate { close() } }
         do {
             return try attempt(batch, deadline)
         } catch {
@@ -74,7 +81,10 @@ actor SQLSession {
     // MARK: - Connection
 
     private func attempt(_ batch: String, _ deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
-        let open = try opened(deadline)
+        try execute(batch, on: try opened(deadline), deadline: deadline)
+    }
+
+    private func execute(_ batch: String, on open: OpaquePointer, deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
         guard PQsendQuery(open, batch) == 1 else { throw lost(open) }
         try flush(open, deadline)
         var tables: [SQLTable] = []
@@ -100,24 +110,49 @@ actor SQLSession {
             }
             close()
         }
-        guard let started = start() else {
+        var values: [String: String] = parameters()
+        var firstFailure: SQLFailure?
+        for attempt in databaseChoice.attempts(for: values["dbname"] ?? DatabaseChoice.standard) {
+            values["dbname"] = attempt.database
+            do throws(SQLFailure) {
+                let open: OpaquePointer = try connect(values, deadline: deadline)
+                isInTemplate = attempt.database == DatabaseChoice.template
+                guard let condition = attempt.condition else { return open }
+                if try execute(condition, on: open, deadline: deadline).first?.value == "t" { return open }
+                close()
+            } catch {
+                guard error.dependsOnDatabase else { throw error }
+                firstFailure = firstFailure ?? error
+            }
+        }
+        throw firstFailure ?? SQLFailure(kind: .notConnected, message: "no database accepts the connection")
+    }
+
+    private func connect(_ values: [String: String], deadline: Deadline) throws(SQLFailure) -> OpaquePointer {
+        guard let started = start(values) else {
             throw SQLFailure(kind: .notConnected, message: "libpq has no memory for a connection")
         }
         connection = started
         pgb_ignore_notices(started)
+        // libpq exposes the SQLSTATE of a connection error only in the verbose message.
+        _ = PQsetErrorVerbosity(started, PQERRORS_VERBOSE)
         var wanted = PGRES_POLLING_WRITING
         while wanted != PGRES_POLLING_OK {
-            guard wanted != PGRES_POLLING_FAILED, PQstatus(started) != CONNECTION_BAD else { throw lost(started) }
+            guard wanted != PGRES_POLLING_FAILED, PQstatus(started) != CONNECTION_BAD else {
+                defer { close() }
+                throw SQLFailure(connectionError: String(cString: PQerrorMessage(started)))
+            }
             // The socket may change while libpq tries its next address.
             try wait(started, for: wanted == PGRES_POLLING_READING ? Int16(POLLIN) : Int16(POLLOUT), deadline)
             wanted = PQconnectPoll(started)
         }
+        _ = PQsetErrorVerbosity(started, PQERRORS_DEFAULT)
         PQsetnonblocking(started, 1)
         return started
     }
 
-    private func start() -> OpaquePointer? {
-        let pairs = parameters().sorted { $0.key < $1.key }
+    private func start(_ parameters: [String: String]) -> OpaquePointer? {
+        let pairs = parameters.sorted { $0.key < $1.key }
         var keys: [UnsafePointer<CChar>?] = pairs.map { UnsafePointer(strdup($0.key)) } + [nil]
         var values: [UnsafePointer<CChar>?] = pairs.map { UnsafePointer(strdup($0.value)) } + [nil]
         defer {

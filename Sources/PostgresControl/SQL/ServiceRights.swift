@@ -16,8 +16,8 @@ enum ServiceRights {
               WHERE rolname IN (\(replication), \(rewind)) AND (NOT rolcanlogin OR rolconnlimit = 0 OR rolvaliduntil < now())
             UNION ALL SELECT 'role "' || rolname || '" may not replicate' FROM pg_catalog.pg_roles
               WHERE rolname = \(replication) AND NOT rolreplication
-            UNION ALL SELECT 'role "' || rolname || '" may not connect to database "postgres"' FROM pg_catalog.pg_roles
-              WHERE rolname = \(rewind) AND NOT has_database_privilege(oid, 'postgres', 'CONNECT')
+            UNION ALL SELECT 'role "' || rolname || '" may not connect to database "' || current_database() || '"' FROM pg_catalog.pg_roles
+              WHERE rolname = \(rewind) AND NOT has_database_privilege(oid, current_database(), 'CONNECT')
             UNION ALL SELECT 'role "' || rolname || '" may not call ' || f FROM pg_catalog.pg_roles, (VALUES \(calls)) v (f)
               WHERE rolname = \(rewind) AND NOT has_function_privilege(oid, f, 'EXECUTE')
             """

@@ -10,6 +10,9 @@ struct AdoptedConfiguration: Codable, Sendable, Hashable {
     /// Somebody had put the running server there as a standby: it waits for a failover, also after a restart (P01).
     var foundInRecovery: Bool?
 
+    /// These are learnt only if no file sets them, since the files are read at every start.
+    static let sizes: Set<String> = Set(PostmasterCommand.ownedDefaults.keys).subtracting([PostgresParameterRules.walLevel])
+
     /// Settings that are learnt; `stats_temp_directory` exists until version 14.
     static func names(major: Int) -> [String] {
         PostmasterCommand.ownedDefaults.keys.sorted() + ["unix_socket_directories"] + (major < 15 ? ["stats_temp_directory"] : [])
@@ -29,12 +32,15 @@ struct AdoptedConfiguration: Codable, Sendable, Hashable {
         try DurableFiles.makeDirectory(directory)
     }
 
-    /// What was learnt, and the `wal_level` of today. The sizes stay as they were found: a file that raises one on the primary alone
-    /// would stop the replay of its replicas.
-    static func settings(_ adopted: AdoptedConfiguration?, walLevel: String?) -> [String: String] {
-        var settings = adopted?.settings ?? [:]
-        if let walLevel { settings[PostgresParameterRules.walLevel] = walLevel }
-        return settings
+    /// What was learnt, combined with what the operator's files say today. A learnt size may come from the command line of an adopted
+    /// server, so only `ALTER SYSTEM` lowers it.
+    static func settings(_ adopted: AdoptedConfiguration?, own: OperatorSettings.CommandLineValues) -> [String: String] {
+        var settings: [String: String] = adopted?.settings ?? [:]
+        for (name, value) in own.configured {
+            let isLower: Bool = sizes.contains(name) && Int(value) ?? 0 < settings[name].flatMap { Int($0) } ?? 0
+            if !isLower { settings[name] = value }
+        }
+        return settings.merging(own.altered) { _, altered in altered }
     }
 
     /// The larger one of both; `wal_level = logical` is more than `replica`.

@@ -19,8 +19,9 @@ final class KnownParameters: Sendable {
             if let known = answers.withLock({ $0[question] }) {
                 isKnown = known
             } else {
-                isKnown = await ask(name, setting, programs, dataDirectory)
-                answers.withLock { $0[question] = isKnown }
+                let answer: Bool? = await ask(name, setting, programs, dataDirectory)
+                isKnown = answer ?? true
+                answers.withLock { $0[question] = answer }
             }
             if !isKnown { usable[name] = nil }
         }
@@ -28,10 +29,13 @@ final class KnownParameters: Sendable {
     }
 
     /// `postgres -C` parses what it is given and ends. Only its plain refusal counts.
-    private func ask(_ name: String, _ setting: [String], _ programs: ProgramRunner, _ dataDirectory: String) async -> Bool {
+    ///
+    /// - Returns: nil if `postgresql.auto.conf` contains errors, which says nothing about this parameter.
+    private func ask(_ name: String, _ setting: [String], _ programs: ProgramRunner, _ dataDirectory: String) async -> Bool? {
         do {
             let result = try await programs.run(
                 "postgres", ["-D", dataDirectory, "-c", "config_file=/dev/null", "-C", name] + setting, within: .seconds(10))
+            if result.errors.contains(where: { $0.contains("contains errors") }) { return nil }
             return result.succeeded || !KnownParameters.refusals.contains { text in result.errors.contains { $0.contains(text) } }
         } catch {
             return true

@@ -69,12 +69,15 @@ struct LocalConfiguration: Sendable {
         var rules = ["local all \(LocalConfiguration.word(input.superuser)) peer\(map)"]
         let isChosen = ["require", "verify-ca", "verify-full"].contains(input.sslMode)
         let kind = isChosen || enforcesTLS ?? isEnforced ? "hostssl" : "host"
+        let databases: String = DatabaseChoice.candidates(for: input.database).map { LocalConfiguration.word($0) }.joined(separator: ",")
         for address in ["samehost"] + Set(members.map(LocalConfiguration.network)).sorted() {
             let network = LocalConfiguration.word(address, isAddress: true)
             rules.append(
                 "\(kind) replication \(LocalConfiguration.word(input.replicationUser)) \(network) scram-sha-256")
-            rules.append("\(kind) postgres \(LocalConfiguration.word(input.rewindUser)) \(network) scram-sha-256")
-            if syncsSlots { rules.append("\(kind) postgres \(LocalConfiguration.word(input.replicationUser)) \(network) scram-sha-256") }
+            rules.append("\(kind) \(databases) \(LocalConfiguration.word(input.rewindUser)) \(network) scram-sha-256")
+            if syncsSlots {
+                rules.append("\(kind) \(databases) \(LocalConfiguration.word(input.replicationUser)) \(network) scram-sha-256")
+            }
             guard kind == "hostssl" else { continue }
             // A rule of the operator for everybody would let them in below.
             rules.append("hostnossl replication \(LocalConfiguration.word(input.replicationUser)) \(network) reject")

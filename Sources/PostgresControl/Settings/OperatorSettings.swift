@@ -13,9 +13,21 @@ enum OperatorSettings {
 
     static func mention(_ names: Set<String>, in file: String) -> Bool { !entries(of: names, in: file).isEmpty }
 
-    /// What the next start without us would take; nil: they say nothing. What ALTER SYSTEM wrote counts more than the other files.
-    static func value(of name: String, _ layout: ConfigurationLayout, _ input: PostgresSettingsInput) -> String? {
-        [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].flatMap { entries(of: [name], in: $0) }.last?.value
+    /// The operator's values for `PostmasterCommand.ownedDefaults`, which count while the cluster has none.
+    struct CommandLineValues: Sendable {
+        /// From `postgresql.conf` and the files that it includes.
+        let configured: [String: String]
+        /// From `ALTER SYSTEM`.
+        let altered: [String: String]
+    }
+
+    static func commandLineValues(layout: ConfigurationLayout, input: PostgresSettingsInput) -> CommandLineValues {
+        func values(in file: String) -> [String: String] {
+            let found: [Entry] = entries(of: Set(PostmasterCommand.ownedDefaults.keys), in: file)
+            return Dictionary(found.map { ($0.name, $0.value) }) { _, last in last }
+        }
+        return CommandLineValues(
+            configured: values(in: layout.configFile), altered: values(in: input.dataDirectory + "/postgresql.auto.conf"))
     }
 
     struct Entry: Sendable {

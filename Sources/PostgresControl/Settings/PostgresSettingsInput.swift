@@ -14,6 +14,8 @@ package struct PostgresSettingsInput: Sendable {
     /// `listen_addresses`; empty: only the unix socket.
     package var listenAddresses: [String]
     package var superuser = "postgres"
+    /// From `postgresql.connect_dsn`; `DatabaseChoice` has the fallbacks.
+    package var database: String = DatabaseChoice.standard
     package var replicationUser = "replicator"
     package var rewindUser = "pgbastion_rewind"
     package var clusterName = "pgbastion"

@@ -61,6 +61,13 @@ extension PostmasterCommand {
         logFile = input.logFile
     }
 
+    /// D58: the sizes with which a standby cannot replay WAL that was written under the values of `control`.
+    static func insufficientSettings(running: [String: Int], control: ControlData) -> [String] {
+        running.filter { name, value in
+            name != PostgresParameterRules.walLevel && value < control.minimumSettings[controlNames[name] ?? name] ?? 0
+        }.keys.sorted()
+    }
+
     /// Settings that are compared when somebody else started the server.
     static let comparedNames = Set(ownedDefaults.keys).union(fixed.keys).union(["listen_addresses", "cluster_name", "port"]).sorted()
 

@@ -76,7 +76,7 @@ enum ConnectionText {
         _ endpoint: PostgresEndpoint, _ managed: ManagedSettings, _ input: PostgresSettingsInput, _ version: PostgresVersion
     ) -> String {
         // Whoever asks the primary for its slots needs a database; the stream belongs to none.
-        let database = version.syncsSlots && !endpoint.isOutside ? [("dbname", "postgres")] : []
+        let database = version.syncsSlots && !endpoint.isOutside ? [("dbname", input.database)] : []
         return text(
             endpoint, user: input.replicationUser, passfile: input.passfile, input,
             extra: [("application_name", managed.applicationName)] + database)

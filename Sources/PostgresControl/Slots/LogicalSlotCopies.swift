@@ -81,8 +81,8 @@ actor LogicalSlotCopies {
     /// This decodes WAL, so it may take long.
     private func advance(_ slot: SlotRow, to confirmed: LSN) async throws(BastionError) -> AdvanceResult {
         let input: PostgresSettingsInput = self.input
-        let database: String = slot.database ?? "postgres"
-        let decoding: SQLSession = SQLSession(label: "slots") {
+        let database: String = slot.database ?? input.database
+        let decoding: SQLSession = SQLSession(label: "slots", database: .exact) {
             var parameters: [String: String] = LocalConnection.parameters(input, timeout: .seconds(60))
             parameters["dbname"] = database
             parameters["application_name"] = LogicalSlotCopies.applicationName
