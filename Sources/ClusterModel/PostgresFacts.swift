@@ -169,6 +169,10 @@ package struct ServerFacts: Sendable, Codable, Hashable {
     package var commandLineValues: [String: Int]?
     /// What the next start would give the server; a standby's WAL may demand more.
     package var commandLineWanted: [String: Int]?
+    /// Replica: PostgreSQL paused replay because these settings are lower than on the primary; nil: it did not.
+    package var insufficientSettings: [String]?
+    /// Primary: how the service roles differ from what pgbastion set up (AG23); nil: no difference is known.
+    package var roleProblems: [String]?
     package var connections: Int
     package var postmasterStartedAt: String?
     /// It was in recovery when this node found it, started by somebody else; nil when that is not known (P01).

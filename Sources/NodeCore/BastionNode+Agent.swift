@@ -92,6 +92,9 @@ extension BastionNode {
             log(.info, "agent.rewind", "demote: rewinding the data directory to follow \(source.node)", fields(source))
         case .initialize: log(.info, "agent.initialize", "initialising a new data directory")
         case .recover: log(.info, "agent.recover", "recovering the data directory from a backup and the WAL archive")
+        case .ensureRoles where facts?.server?.roleProblems != nil:
+            let detail: String = facts?.server?.roleProblems?.joined(separator: "; ") ?? ""
+            log(.warning, "agent.repair_roles", "repairing service roles that were changed outside pgbastion", ["detail": detail])
         default: log(.debug, "agent.action", "action \(action.name)", ["action": action.name])
         }
     }

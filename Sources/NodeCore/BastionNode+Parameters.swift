@@ -34,8 +34,8 @@ extension BastionNode {
         var names = Set(server.pendingRestartSettings ?? [])
         let primary = state.primary.flatMap { reports[$0.node]?.report.facts?.server?.commandLineValues } ?? [:]
         let record = state.postgresParameters
-        // The operator's own `wal_level` counts as long as the cluster has none.
-        for name in PostgresParameterRules.commandLine where record != nil || name == PostgresParameterRules.walLevel {
+        // The operator's own values count as long as the cluster has none.
+        for name in PostgresParameterRules.commandLine {
             // One that is not managed any more goes back to what the node itself starts with.
             let managed = record?.values[name].flatMap { PostgresParameterRules.number($0, of: name) }
             guard let wanted = managed ?? server.commandLineWanted?[name], let running = server.commandLineValues?[name] else { continue }
@@ -48,12 +48,11 @@ extension BastionNode {
 
     /// D58: settings that are to be smaller on the primary than it runs with.
     var loweredSettings: Set<String> {
-        guard let server = state.primary.flatMap({ fresh($0.node)?.facts?.server }), let record = state.postgresParameters else {
-            return []
-        }
+        guard let server = state.primary.flatMap({ fresh($0.node)?.facts?.server }) else { return [] }
+        let values: [String: String] = state.postgresParameters?.values ?? [:]
         return Set(
             PostgresParameterRules.replicaMinimum.filter { name in
-                let wanted = record.values[name].flatMap { PostgresParameterRules.number($0, of: name) } ?? server.commandLineWanted?[name]
+                let wanted = values[name].flatMap { PostgresParameterRules.number($0, of: name) } ?? server.commandLineWanted?[name]
                 guard let wanted, let running = server.commandLineValues?[name] else { return false }
                 return wanted < running
             })

@@ -96,6 +96,7 @@ extension NodeConfiguration {
             listenAddresses: isLoopback ? [node.address.text] : ["*"],
             logFile: node.stateDirectory + "/postgresql/postgresql.log")
         input.superuser = postgres.superuser
+        input.database = postgres.connection.database
         input.replicationUser = postgres.replicationUser
         input.clusterName = cluster.name
         input.cloneMaxRate = postgres.cloneMaxRate.map { "\($0.bytes / 1024)k" }

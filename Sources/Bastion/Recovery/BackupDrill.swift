@@ -44,8 +44,8 @@ struct BackupDrill {
             throw DataSource.noMethod("or set postgresql.clone.methods")
         }
         let query = input.query ?? BackupDrillInput.defaultQuery
-        let (point, rows) = try await recovery.intoScratch(
-            directory, query: query, database: input.database ?? "postgres", note: commands.note)
+        let database: String = input.database ?? configuration.postgresql?.connection.database ?? "postgres"
+        let (point, rows) = try await recovery.intoScratch(directory, query: query, database: database, note: commands.note)
         let age = (point.lastCommitAt ?? point.backupStartedAt).flatMap { Timestamp.seconds(from: $0, to: startedAt) }
         return BackupDrillOutput.Postgres(
             method: recovery.plan.method.name, point: point, rows: rows, rtoSeconds: (ContinuousClock.now - started).inSeconds,

@@ -20,6 +20,7 @@ struct AgentMemory: Sendable {
     var persistingBallot = FencingToken.never
     var wantedBallot = FencingToken.never
     var pledgeAnswered = false
+    private(set) var pledgeFailures: PledgeFailures = PledgeFailures()
     /// Nothing is tried again before this instant, after a failure.
     private(set) var retryAt: ClockStamp?
     private(set) var rewindFailed = false
@@ -36,6 +37,7 @@ struct AgentMemory: Sendable {
     var freedFor: FencingToken?
     var checkpointedFor: FencingToken?
     var rolesFor: FencingToken?
+    var rolesEnsuredAt: ClockStamp?
     var slotsKept: [String] = []
     /// Slots of removed members, until a listing shows that they are gone.
     var slotsToDrop: Set<String> = []
@@ -95,6 +97,7 @@ struct AgentMemory: Sendable {
             // The next start as a standby drops the numbers that were reserved.
             reservedFor = nil
             applied = nil
+            pledgeFailures = PledgeFailures()
         }
         if runs { preparedStart = nil }
         wasRunning = runs
@@ -143,6 +146,7 @@ struct AgentMemory: Sendable {
         }
         if case .failed(let error) = outcome {
             watch.note(error)
+            if case .stopReceiver = action { pledgeFailures.record(error, ballot: stoppingBallot, now: now) }
             if changesData(action) { restoreError = progress.kind == "restore" ? error.description : nil }
             if case .inspectStopped = action, error.code == .corrupt { watch.cannotRead(error, now) }
             if AgentMemory.delaysOthers(action) {

@@ -88,9 +88,12 @@ extension NodeAgent {
         memory.state = "running"
         // First of all: commits wait for the names under which they are acknowledged.
         if let step = keepSynchronous(server, c) { return [step] }
-        if memory.rolesFor != primary.token {
+        // AG23: changed roles are repaired, but at intervals, in case something keeps changing them.
+        let repairsRoles: Bool = server.roleProblems != nil && memory.rolesEnsuredAt.map { c.now.since($0) >= .seconds(2) } ?? true
+        if memory.rolesFor != primary.token || repairsRoles {
             guard memory.retryAt == nil else { return [] }
             memory.rolesFor = primary.token
+            memory.rolesEnsuredAt = c.now
             return [.act(.ensureRoles)]
         }
         return background(primary, server, c)

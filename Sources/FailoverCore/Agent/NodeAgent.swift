@@ -62,6 +62,7 @@ package struct NodeAgent: Sendable {
         if let steps = reinitialize(c) { return steps }
         if let steps = restart(c) { return steps }
         if let steps = giveUpIfEnded(c) { return steps }
+        if needsLargerSettings(c) { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
         if c.isAppointed { return c.state.primary?.phase == .assigned ? promote(c) : serve(c) }
         if let primary = c.state.primary, primary.node != c.me {
             if primary.phase == .serving { return follow(primary, c) }

@@ -60,10 +60,11 @@ extension ServerWorker {
     private func runRewind(
         _ source: PostgresEndpoint, _ layout: ConfigurationLayout, _ version: PostgresVersion, _ reporter: JobReporter
     ) async throws(BastionError) {
+        let sourceDatabase: String = await database(on: source)
         let connection = ConnectionText.text(
             source, user: input.rewindUser, passfile: input.jobPassfile, input,
             extra: [
-                ("dbname", "postgres"), ("options", SessionOptions.text(version.sessionOptions)),
+                ("dbname", sourceDatabase), ("options", SessionOptions.text(version.sessionOptions)),
                 ("application_name", "pgbastion_rewind"),
             ])
         var arguments = ["-D", input.dataDirectory, "--source-server=\(connection)", "-P"]

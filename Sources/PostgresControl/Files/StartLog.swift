@@ -59,7 +59,11 @@ final class StartLog: Sendable {
                 .contains { line.contains($0) }
         }
         guard let fatal, let mark = fatal.firstRange(of: "FATAL:") ?? fatal.firstRange(of: "PANIC:") else { return nil }
-        return String(fatal[mark.upperBound...].prefix(300)).trimmedLine
+        let reason: String = String(fatal[mark.upperBound...].prefix(300)).trimmedLine
+        // PostgreSQL logs the errors of a configuration file before that line.
+        let cause: Substring? = log[..<fatal.startIndex].split(separator: "\n").last { $0.contains("LOG:") }
+        guard reason.hasSuffix("contains errors"), let cause, let start = cause.firstRange(of: "LOG:") else { return reason }
+        return reason + ": " + String(cause[start.upperBound...].prefix(300)).trimmedLine
     }
 
     private var size: Int64? {

@@ -71,10 +71,16 @@ final class EncryptionTrial: Sendable {
         var endpoint = PostgresEndpoint(node: node, host: host == "*" ? "127.0.0.1" : host, port: input.port)
         endpoint.demandsTLS = true
         let parameters = [
-            ("host", endpoint.host), ("port", "\(endpoint.port)"), ("user", input.rewindUser), ("dbname", "postgres"),
+            ("host", endpoint.host), ("port", "\(endpoint.port)"), ("user", input.rewindUser),
             ("passfile", input.jobPassfile), ("application_name", "pgbastion_tls"), ("options", SessionOptions.anywhere),
         ]
-        switch await ConnectionTest.run((parameters + ConnectionText.security(endpoint, input)).map { (key: $0.0, value: $0.1) }) {
+        var result: PostgresDiagnosis.Connection = .connected
+        for database in DatabaseChoice.candidates(for: input.database) {
+            let pairs: [(String, String)] = parameters + [("dbname", database)] + ConnectionText.security(endpoint, input)
+            result = await ConnectionTest.run(pairs.map { (key: $0.0, value: $0.1) })
+            guard case .refused(let state, _) = result, DatabaseChoice.mayTryNext(after: state) else { break }
+        }
+        switch result {
         case .connected: return .worked
         // Class 53: no connection is free; 57: the server starts or stops.
         case .refused(let state, let message): return state.hasPrefix("53") || state.hasPrefix("57") ? .unclear(message) : .failed(message)

@@ -103,7 +103,7 @@ struct RecoveryServer: Sendable {
     private func runQuery() async throws(BastionError) -> [[String?]] {
         guard let query else { return [] }
         let options = SessionOptions.text(["default_transaction_isolation": "read committed"])
-        let session = SQLSession(label: "query") {
+        let session = SQLSession(label: "query", database: query.database == input.database ? .withFallback : .exact) {
             LocalConnection.parameters(input).merging(["dbname": query.database, "options": options]) { _, own in own }
         }
         do {
