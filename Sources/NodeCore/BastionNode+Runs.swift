@@ -18,7 +18,7 @@ extension BastionNode {
                 let reply = ClusterReply(alreadySo: true, summary: "run \(run) has no lock", leader: identity.name)
                 return effects.append(.reply(id: id, .success(reply)))
             }
-            (command, summary) = (.releaseLock(runID: run), "run \(run) has no lock any more")
+            (command, summary) = (.releaseLock(runID: run), "run \(run) released its lock")
         case .recordRun(let run): (command, summary) = (.recordRun(run), "recorded")
         case .appendJournal(let chunk): (command, summary) = (.appendJournal(chunk), "recorded")
         case .digestMark(let mark): (command, summary) = (.digestMark(id: mark), "marked")

@@ -20,7 +20,7 @@ struct MemberSurvey {
         for answer in answers {
             let place = answer.address.name.map { "node \"\($0)\" at \(answer.address.description)" } ?? answer.address.description
             if let doubt = answer.doubt {
-                found.append("somebody listens for \(place) and does not answer as a member: \(doubt)")
+                found.append("\(place) accepts connections but does not answer as a member: \(doubt)")
             }
             guard let hello = answer.hello, let expected = answer.address.name?.rawValue, members.contains(expected) else { continue }
             if hello.clusterID == cluster, hello.nodeName.rawValue != expected {

@@ -47,7 +47,7 @@ enum CommonArguments {
         .common("wait", .flag, "wait for the outcome (the default)"),
         .common("no_wait", .flag, "return when the operation was accepted"),
         .common("reason", .text, "why; kept in the audit log", value: "TEXT"),
-        .common("override", .textList, "let this check not refuse; asks as for a destructive command", value: "CHECK"),
+        .common("override", .textList, "proceed even if this check fails; confirmed like a destructive command", value: "CHECK"),
     ]
     private static let dryRun = changes[0]
     private static let yes = ParameterDefinition.common("yes", .flag, "skip the question, if there is one to answer with y", short: "y")

@@ -26,7 +26,7 @@ struct CommandText: Sendable {
     /// One sentence per line.
     var risk: [String] {
         guard let risk = entry.risk else { return [] }
-        return [HelpText.describe(risk)] + HelpText.raises(entry)
+        return [HelpText.describe(risk, of: entry)] + HelpText.raises(entry)
     }
 
     var exitStatuses: [(status: Int32, name: String, meaning: String)] {

@@ -16,7 +16,7 @@ enum HelpText {
         if !entry.aliases.isEmpty {
             parts.append("ALIASES:\n" + indented(entry.aliases.map { "pgbastion " + $0.joined(separator: " ") }))
         }
-        if let risk = entry.risk { parts.append("RISK:\n" + indented([describe(risk)] + raises(entry))) }
+        if let risk = entry.risk { parts.append("RISK:\n" + indented([describe(risk, of: entry)] + raises(entry))) }
         if !entry.checks.isEmpty { parts.append("REFUSES WITH:\n" + indented(entry.checks.map(describe(check:)))) }
         if !entry.examples.isEmpty { parts.append("EXAMPLES:\n" + indented(entry.examples.map(example))) }
         if !entry.exitStatuses.isEmpty {
@@ -60,12 +60,13 @@ enum HelpText {
         return text
     }
 
-    static func describe(_ risk: OperationDefinition.Risk) -> String {
-        switch risk {
+    static func describe(_ risk: OperationDefinition.Risk, of entry: CommandEntry) -> String {
+        let subject = entry.definition.name == "node.reset" ? "node" : "cluster"
+        return switch risk {
         case .reads: "changes nothing"
         case .reversible: "changes the cluster, can be undone; asks nothing"
         case .disruptive: "interrupts service or a node; asks y/N, --yes skips the question"
-        case .destructive: "can lose data; asks for the cluster's name, --confirm NAME gives it"
+        case .destructive: "can lose data; asks for the \(subject)'s name, --confirm NAME gives it"
         }
     }
 
@@ -73,7 +74,7 @@ enum HelpText {
         entry.definition.parameters.compactMap { parameter in
             guard let risk = parameter.raisesRiskTo else { return nil }
             let name = parameter.spellings.last ?? parameter.name
-            return "with \(name): \(describe(risk))"
+            return "with \(name): \(describe(risk, of: entry))"
         }
     }
 

@@ -60,14 +60,14 @@ extension NamedCheck {
                 or: "synchronous replication (\(mode)) is degraded: commits do not wait for a replica")
         },
         NamedCheck(
-            "raft.failures_tolerated", "one more voter may fail without a stop of writes",
-            [ParameterDefinition(name: "min", kind: .integer, help: "so many voters may fail", defaultText: "1")]
+            "raft.failures_tolerated", "one more voter can fail without loss of quorum",
+            [ParameterDefinition(name: "min", kind: .integer, help: "the required fault tolerance, in voters", defaultText: "1")]
         ) { asked in
             if asked.state.find("raft.voters")?.integer == 0 { throw CheckEnd.unknown("raft.voters") }
             let (present, wanted) = (try asked.state.whole("raft.failures_tolerated"), try asked.whole("min"))
             return asked.state.judge(
-                "raft.failures_tolerated", present >= wanted, "\(present) voter\(present == 1 ? "" : "s") may fail",
-                or: "only \(present) voters may fail, \(wanted) must", expected: "be >= \(wanted)")
+                "raft.failures_tolerated", present >= wanted, "\(present) voter\(present == 1 ? "" : "s") can fail",
+                or: "fault tolerance is \(present), below the required \(wanted)", expected: "be >= \(wanted)")
         },
     ]
 

@@ -1,151 +1,151 @@
 /// The rules of the protocol; docs/protocol.md tells how they belong together.
 extension RuleTable {
     static let protocolRules = """
-        PR1 at no instant can two servers of one cluster commit
+        PR1 two servers of one cluster can never commit at the same time
         PR2 no acknowledged commit is lost in modes quorum and strict while synchronous replication is not degraded
         PR3 a committed change of the cluster state survives the loss of any minority of voters
-        PR4 no silent loss: every failover leaves a certificate with a proven zero, a bound, or the reason why it is unknown
-        PR5 a stale order, of an old term or token or from before a restart, is never executed
-        PR6 stop, crash within the lease, restart and upgrade of the daemon do not stop PostgreSQL
-        PR7 with a majority and one provable candidate the cluster recovers; every wait has a deadline and an explanation
-        PR8 every decision, also a refusal, is recorded with its rules and inputs
-        AS1 the raw monotonic clock of every machine runs within 1 % of real time, and a suspension shows
-        AS2 near the deadline the guard or the daemon gets processor time whenever PostgreSQL does
-        AS3 machines and networks fail in every way but forgery; what fsync confirmed survives
-        AS4 only pgbastion starts PostgreSQL writable or promotes it; a breach is detected and fenced
-        AS5 PostgreSQL keeps its promises with fsync and full_page_writes on, and takes a reloaded setting over within 1 s
+        PR4 no silent loss: every failover records a loss certificate with a proven zero, an upper bound, or why the loss is unknown
+        PR5 a stale directive, from an old term or fencing token or from before a restart, is never executed
+        PR6 PostgreSQL keeps running when the daemon is stopped, restarted or upgraded, or crashes and returns within the lease
+        PR7 with a quorum and one candidate proven lossless, the cluster recovers; every wait has a deadline and an explanation
+        PR8 every decision, including a refusal, is recorded with its rules and inputs
+        AS1 every machine's raw monotonic clock runs within 1 % of real time, and a suspension is detectable
+        AS2 near the lease deadline, the guard or the daemon gets CPU time whenever PostgreSQL does
+        AS3 machines and networks may fail in any way except forging data; what fsync confirmed is durable
+        AS4 only pgbastion starts PostgreSQL writable or promotes it; a violation is detected and fenced
+        AS5 PostgreSQL keeps its guarantees with fsync and full_page_writes on, and applies a reloaded setting within 1 s
         AS6 no two running machines share a Raft directory or a copy of one
-        RA1 terms, election restriction, log matching; only entries of the own term are committed by counting
-        RA2 a pre-vote goes before every election except after a transfer
-        RA3 who heard a leader lately ignores requests for votes, unless they belong to a transfer
-        RA4 a leader without answers from a majority for 1 s becomes a follower
-        RA5 a new leader confirms, grants and decides nothing before an entry of its own term is applied
-        RA6 a linearizable read waits for a completed round and for the commit index of its beginning
-        RA7 a round counts when a majority of the voters of the latest membership answered it in the leader's term
-        RA8 a transfer stops proposals, levels the target and is given up after one election timeout
+        RA1 terms, election restriction and log matching apply; only current-term entries are committed by counting replicas
+        RA2 a pre-vote precedes every election, except in a leadership transfer
+        RA3 a member that recently heard from a Raft leader ignores vote requests, except in a leadership transfer
+        RA4 a Raft leader steps down after 1 s without responses from a quorum
+        RA5 a new Raft leader confirms, grants and decides nothing until an entry of its own term is applied
+        RA6 a linearizable read waits for a completed heartbeat round and for the commit index at its start
+        RA7 a heartbeat round completes when a quorum of the latest membership answers it in the Raft leader's term
+        RA8 a leadership transfer stops proposals, catches the target up, and is aborted after one election timeout
         RA9 new nodes are learners and become voters when they have caught up
-        RA10 membership changes one voter at a time, at most one uncommitted
-        RA11 a leader that removes itself leads until that is committed; a removed member is told and stays out
-        RA12 snapshots replace the log behind them and are verified before they are used
+        RA10 membership changes one voter at a time, with at most one change uncommitted
+        RA11 a Raft leader that removes itself leads until that is committed; a removed member is notified and stays excluded
+        RA12 snapshots compact the log and are verified before use
         RA13 persist, then send, then act
-        RA14 after a start nothing later than the snapshot is applied before a leader confirms it
-        RA15 a new commit index is sent at once
-        RA16 after a split vote a candidate tries again after a random time
-        RA17 a leader on the primary's node, or that does not reach it, hands over to a voter that fits better
-        RA18 a leader with a stalled disk hands over; one that was paused waits one lease before it decides
-        RA19 every handshake carries the cluster's and the member's identity, and strangers are refused
+        RA14 at startup, entries after the snapshot are applied only once a Raft leader confirms them
+        RA15 a new commit index is sent immediately
+        RA16 after a split vote a candidate retries after a random delay
+        RA17 a Raft leader that is on the primary's node, or cannot reach it, transfers leadership to a more suitable voter
+        RA18 a Raft leader with a stalled disk transfers leadership; one whose process was paused decides nothing for one lease
+        RA19 every handshake carries the cluster id and member id; other clusters and removed members are rejected
         RA20 an entry that this version cannot read is never applied
-        RA21 every queue of consensus has a limit, and urgent messages have a lane of their own
-        RA22 members prove a common secret to each other; once all have, nobody is let in without it
-        RA23 an authority that all members have in common signs their certificates
-        ST1 entries, vote and snapshots lie in files of their own, written with full synchronisation
-        ST2 one write is the vote first and the entries second, finished after both reached the disk
+        RA21 all Raft queues are bounded, and bulk data cannot delay urgent messages
+        RA22 members authenticate each other with the cluster secret; once all have, unauthenticated connections are rejected
+        RA23 one certificate authority, shared by all members, signs their certificates
+        ST1 log entries, the vote and snapshots are stored in separate files, written with full fsync
+        ST2 the vote is written before the entries, and a write completes only when both are flushed
         ST3 every row has a checksum, verified when it is read
-        ST4 indexes have no gaps and terms never fall
-        ST5 a corrupt log takes no part and is never shortened to make it readable
-        ST6 a snapshot is written aside, flushed and renamed; the log is cut only behind a verified one
+        ST4 log indexes have no gaps and terms never decrease
+        ST5 a corrupt log excludes its node from Raft and is never truncated as a repair
+        ST6 a snapshot is written, flushed and renamed into place; the log is compacted only up to a verified snapshot
         ST7 on a full disk nothing is acknowledged and nothing is deleted
-        ST8 after an input or output error the process ends without trying the flush again
+        ST8 after an I/O error the process exits without retrying the flush
         ST9 a write that takes longer than 1 s is a stall; no lease or timer waits for it
         ST10 a clean stop leaves a directory that can be copied
-        ST11 an old copy of a Raft directory takes no part: it would have forgotten votes
+        ST11 an old copy of a Raft directory is excluded, because it would have forgotten votes
         ST12 members record each other's starts and log positions; a node that is behind that record was reverted, and rejoins empty
         RA24 a restarted node reads the members' addresses from its stored log, without waiting for a Raft leader
         RA25 a member of a cluster that was replaced by a restore or recovery leaves Raft, unless its primary still serves
         RA26 a member that cannot be reached at its registered address is registered at the address it announces
-        CS1 applying an entry depends on the state and the entry only
-        CS2 an entry proposed in one term and committed in another changes nothing
-        CS3 commands of the policy are made only by the leader's own policy
-        CS4 a precondition that does not hold is an answer and changes nothing
+        CS1 applying an entry depends only on the state and the entry
+        CS2 an entry proposed in one term and committed in another has no effect
+        CS3 only the Raft leader's own policy issues policy commands
+        CS4 a failed precondition is reported and changes nothing
         CS5 a repeated request returns its first result
-        CS6 all members compute digests of the state, and a difference raises an alarm
-        CS7 durations are measured by the leader that commits them, and by each later one from its election
-        CS8 a committed directive is permission: a node acts when the present leader tells it to
-        LE1 time is counted on the raw clock; a suspension of the holder ends its lease
-        LE2 what is sent is stamped early, what is received is stamped late
-        LE3 a lease counts from before its request was sent
-        LE4 fencing begins before the lease ends and cannot be taken back
-        LE5 a lease belongs to one life of one guard
-        LE6 a leader accepts a request only of the present holder with the present token
-        LE7 a lease is granted after a majority answered a round that began after the request
-        LE8 a primary is appointed only when the last one was released, has expired, is the same node, or was attested as off
-        LE9 a leader that is deposed in between loses nothing but time
-        LE10 a node gives its lease up when its server ended and will not run again under this token
-        LE11 a fence is confirmed only when no process of the server exists
-        LE12 what lets a leader wait less is committed only after the guard has lowered its own limit
-        GU1 fencing is an immediate stop, then killing every process of the server until none is left
-        GU2 a timer and a reading of the clocks every 50 ms decide about the deadline
-        GU3 a promotion that the guard did not order is fenced
-        GU4 a guard arms no token that it has fenced
-        GU5 on shutdown of the machine the server stops fast within the lease
-        DE1 the postmaster ended
-        DE2 the lease of the primary has ended
-        DE3 the server does not answer although its process is alive
-        DE4 the disk of the primary stalls
-        DE5 the disk is full, which is no reason for a failover
-        DE6 the disk is broken
-        DE7 a replica is silent or does not stream
-        DE8 a server is writable without the present token
-        DE9 a pid file, an open port or pg_isready mean nothing by themselves
-        DE10 a crashed backend ends the server, because it is not restarted by itself
-        DE11 receivers still stream from a silent node; the lease decides
-        SE1 a rule of acknowledgement names the nodes and how many of them hold every acknowledged commit
-        SE2 a proof must cover every rule that may still hold
-        SE3 a candidate first stops following the old primary, durably, and then tells its position
-        SE4 a candidate is proven lossless when its position reaches the bound of all rules
-        SE5 only a registered, ready, following, healthy data node that is not drained or tagged nofailover is eligible
-        SE6 lossless first, then a running server, logical slots, position, replay, priority, a direct stream, not the leader's node, the name
-        SE7 members of the synchronous set stream directly, those that may take over first; a lost one is taken out after a while
-        SE8 a new primary begins with a set of nodes that can stream from it
-        SE9 a change of the set is settled when enough members have flushed what was written before it
-        SE10 a failed promotion is given up, its node fenced and left out, and the next candidate is tried
-        SE11 every failover leaves its evidence: answers, silent nodes, positions, what may be lost
+        CS6 all members compute digests of the state, and a mismatch raises an alarm
+        CS7 the Raft leader that committed a duration times it; a successor restarts the timer at its election
+        CS8 a committed directive is only a permission: a node acts when the current Raft leader instructs it
+        LE1 leases use the raw monotonic clock; a suspension of the holder's machine ends its lease
+        LE2 timestamps are taken before sending and after receiving
+        LE3 a lease is timed from before its request was sent
+        LE4 fencing starts before the lease expires and cannot be canceled
+        LE5 a lease belongs to one incarnation of one guard
+        LE6 the Raft leader accepts a lease request only from the current holder with the current fencing token
+        LE7 a lease is granted after a quorum answers a heartbeat round that started after the request
+        LE8 a new primary is assigned only if the last one released its lease, let it expire, is the same node, or was attested as down
+        LE9 losing Raft leadership in the meantime costs only time
+        LE10 a node releases its lease when its server has stopped and will not run again under this fencing token
+        LE11 a fence is confirmed only when no server process remains
+        LE12 a change that shortens the Raft leader's wait is committed only after the guard has lowered its own limit
+        GU1 fencing is an immediate shutdown, followed by killing all server processes until none remains
+        GU2 the lease deadline is enforced by a timer and by clock readings every 50 ms
+        GU3 a server promoted by anything but the guard is fenced
+        GU4 a guard never arms a fencing token that it has fenced
+        GU5 at machine shutdown the server does a fast shutdown within the lease
+        DE1 the postmaster exited
+        DE2 the primary's lease expired
+        DE3 the server is unresponsive although its process is alive
+        DE4 the primary's disk is stalled
+        DE5 the disk is full, which does not cause a failover
+        DE6 the disk has failed
+        DE7 a replica is unresponsive or not streaming
+        DE8 a server is writable without the current fencing token
+        DE9 a PID file, an open port or pg_isready alone proves nothing
+        DE10 a backend crash stops the server, because PostgreSQL's automatic restart is disabled
+        DE11 replicas still stream from an unresponsive node; the lease decides
+        SE1 an acknowledgement rule lists nodes, and how many of them have flushed every acknowledged commit
+        SE2 a proof must cover every acknowledgement rule that may still apply
+        SE3 a candidate first durably stops following the old primary, then reports its WAL position
+        SE4 a candidate is proven lossless when its WAL position reaches the bound of all acknowledgement rules
+        SE5 only a registered, ready, pledged, healthy data node that is not drained or tagged nofailover is eligible
+        SE6 ranking: lossless, server running, logical slots, position, replay, priority, direct stream, not the Raft leader, name
+        SE7 synchronous standbys stream directly, and promotable ones are preferred; an unreachable one is removed after a delay
+        SE8 a new primary starts with a synchronous set of nodes that can stream from it
+        SE9 a change of the synchronous set is settled when enough members have flushed all earlier WAL
+        SE10 after a failed promotion the node is fenced and excluded, and the next candidate is tried
+        SE11 every failover records its evidence: responses, unresponsive nodes, WAL positions and possible loss
         SE12 data with less WAL than it is known to have had was reverted: it proves nothing and is not promoted automatically
-        SW1 a switchover waits for the archiver no longer than for a slow session
+        SW1 a switchover waits no longer for the archiver than for a slow session
         SW2 undoing a switchover ends with the old primary writable under its lease
-        SW3 a new leader goes on from the committed phase
-        SW4 the operator's disconnection changes nothing
-        SW5 the old primary's own answer is the bound, so no pledges are needed
-        SW6 a switchover begins at once or is refused
-        AG1 a writable server without the present lease is fenced
-        AG2 data of another system identifier are never started
-        AG3 an interrupted rewind or clone is never started
-        AG4 an empty data directory is cloned; a holder with one gives its lease up
-        AG5 the bootstrapping node's data become the cluster's
-        AG6 the appointed node starts as standby and is promoted under its lease
-        AG7 the primary keeps settings, slots and synchronous names as the state wants them
+        SW3 a new Raft leader resumes a switchover from the committed phase
+        SW4 a switchover continues if the operator disconnects
+        SW5 the old primary's end of WAL is the bound, so no pledges are needed
+        SW6 a switchover starts immediately or is refused
+        AG1 a writable server without the current lease is fenced
+        AG2 data with another system identifier is never started
+        AG3 data left by an interrupted rewind or clone is never started
+        AG4 a node with an empty data directory is cloned; if it holds the lease, it releases it
+        AG5 the bootstrapping node's data becomes the cluster's data
+        AG6 the node to be promoted starts as a standby and is promoted under its lease
+        AG7 the primary reconciles settings, slots and synchronous standbys with the cluster state
         AG8 a node compares its data with the primary's history before it follows
-        AG9 the number of a new timeline is fixed before the promotion
-        AG10 without a primary replicas keep running and a former primary stays stopped
-        AG11 a replica that cannot get its WAL any more is cloned
-        AG12 while paused a node only protects and serves
-        AG13 while processes cannot die nothing is started
-        AG14 a start is always as standby
-        AG15 one job runs per node at a time
-        AG16 a clone goes into a new directory, and the old one is kept aside
-        AG17 adoption takes the layout as it is found
-        AG18 divergence is decided by lineage and the true end of WAL
-        AG19 a rewind needs its preconditions, among them a checkpoint on the new timeline
-        AG20 every data node has a slot for every other one
-        AG21 settings that must not be smaller on a replica are raised there first and lowered on the primary first
-        AG22 the connection to the primary has short timeouts and a name that is unique in the cluster
-        AG23 service roles have the least rights, and their passwords never leave the peer link
-        AG24 members' servers speak TLS with each other once all of them can, and nothing else after that
-        AG25 a replica that is told to follows another one as long as that keeps up, else the primary
-        AG26 the logical slots of the primary are kept on every replica, and their consumers go on after a change of the primary
-        PX1 a proxy routes to a committed, serving primary and cuts sessions of older tokens
-        PX2 without contact to a leader no new sessions go to the primary
-        PX3 without a primary new sessions wait for the next one for a limited time, then they are refused
-        PX4 the replica port leads to streaming replicas with a small lag
-        PX5 the start of a session is checked, and TLS is passed through
-        PX6 errors of the proxy are PostgreSQL's own messages with a hint
-        PX7 sessions, buffers and times of the proxy have limits
+        AG9 the new timeline ID is fixed before the promotion
+        AG10 without a primary, replicas keep running and a former primary stays stopped
+        AG11 a replica whose required WAL is no longer available is re-cloned
+        AG12 while paused, a node keeps serving and fencing but takes no other automatic action
+        AG13 nothing is started while unkillable server processes remain
+        AG14 a server always starts as a standby, except for a restart in place under its lease
+        AG15 each node runs one job at a time
+        AG16 a clone is written to a new directory, and the old one is moved aside
+        AG17 adoption keeps the existing directory layout
+        AG18 divergence is determined by lineage and the actual end of WAL
+        AG19 a rewind has preconditions, including a checkpoint on the new timeline
+        AG20 every data node has a replication slot for every other
+        AG21 settings that must not be lower on a replica are raised there first, and lowered on the primary first
+        AG22 the replication connection has short timeouts and an application_name that is unique in the cluster
+        AG23 service roles have least privilege, and their passwords pass only between members
+        AG24 connections between members' servers use TLS once all support it, and require it from then on
+        AG25 a replica tagged replicatefrom cascades from that replica while it keeps up, otherwise from the primary
+        AG26 the primary's logical slots are copied to every replica, so their consumers continue after a change of primary
+        PX1 a proxy routes to the committed, serving primary and closes sessions of older fencing tokens
+        PX2 without contact with a Raft leader, no new sessions are routed to the primary unless it is local and holds the lease
+        PX3 without a primary, new sessions wait a limited time for the next one and are then refused
+        PX4 the replica port routes to streaming replicas with low lag
+        PX5 the startup packet is validated, and TLS is passed through
+        PX6 proxy errors use PostgreSQL's message format and include a hint
+        PX7 the proxy's sessions, buffers and waits are bounded
         PX8 a proxy never connects to itself
-        PX9 on the holder's node bytes go to clients only before the deadline
-        PX10 the proxy counts sessions, cuts and holds
-        VI1 the address is held only under a lease
-        VI2 the kernel removes the address when the daemon does not refresh it
-        VI3 the address is probed before it is added and announced after
-        VI4 every reason for not holding the address is named
+        PX9 a local primary's responses are relayed to clients only until the lease deadline
+        PX10 the proxy counts sessions, disconnections and waits
+        VI1 the virtual IP is held only under a lease
+        VI2 the kernel removes the virtual IP unless the daemon renews it
+        VI3 the virtual IP is probed before assignment and announced afterwards
+        VI4 a node reports every reason why it does not own the virtual IP
         """
 }

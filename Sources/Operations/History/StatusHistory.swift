@@ -11,7 +11,7 @@ package enum StatusHistoryOperation: CatalogueOperation {
     private static let lengths = ParameterLimits(shortest: .seconds(10), latest: .seconds(86_400))
 
     package static let definition = OperationDefinition(
-        name: "status-history", summary: "show the last hours: lag, commits, sessions, times without writes, changes of the primary",
+        name: "status-history", summary: "show recent history: lag, commits, sessions, write downtime, changes of primary",
         discussion:
             "Each node keeps a day in memory, since its daemon began: two hours in steps of 10 s, the rest in steps of 2 min.\n"
             + "`pgbastion status --history` is the same command.",

@@ -102,7 +102,7 @@ package enum RecoveryOperations {
             ParameterDefinition(
                 name: "with", kind: .textList, help: "what this command printed on another survivor with -o json; may be repeated",
                 example: "node2.json"),
-            ParameterDefinition(name: "override", kind: .textList, help: "let this check not refuse", example: "not_most_advanced"),
+            ParameterDefinition(name: "override", kind: .textList, help: "proceed even if this check fails", example: "not_most_advanced"),
         ],
         examples: [
             "pgbastion raft recover", "pgbastion raft recover -o json > node2.json", "pgbastion raft recover --with node2.json",
@@ -130,7 +130,7 @@ package enum RecoveryOperations {
             ParameterDefinition(
                 name: "bootstrap", kind: .flag,
                 help: "create a new cluster from this node's data at the next start, unless a member is running"),
-            ParameterDefinition(name: "override", kind: .textList, help: "let this check not refuse", example: "only_voter"),
+            ParameterDefinition(name: "override", kind: .textList, help: "proceed even if this check fails", example: "only_voter"),
         ],
         examples: ["pgbastion node reset", "pgbastion node reset --confirm node2", "pgbastion node reset --purge-older 30d"],
         risk: .destructive, checks: ["node_running", "still_voter", "member_unclear*", "only_voter*"],
