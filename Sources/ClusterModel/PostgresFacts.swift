@@ -23,6 +23,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var stoppedMilliseconds: Int64?
     /// Of a server that runs and accepts no session yet; nil otherwise.
     package var startup: StartupFacts?
+    /// nil while no recovery or checkpoint advances, and on a replica that streams.
+    package var progress: ServerProgress?
     /// Of a server that does not run because PostgreSQL refused to start; nil otherwise.
     package var refusal: StartRefusal?
     /// What a person must do about WAL that a rewind or copy replaced before it was archived; nil: there is none.
@@ -184,6 +186,10 @@ package struct ServerFacts: Sendable, Codable, Hashable {
     package var transactions: UInt64?
     /// nil when the reader does not say.
     package var encryption: EncryptionFacts?
+    /// `recovery_min_apply_delay` as PostgreSQL shows it; nil when it is 0.
+    package var applyDelay: String?
+    /// Replica that does not stream: replay waits for the delay, a pause or a session, not for WAL. nil otherwise.
+    package var isReplayHeld: Bool?
 
     package init(versionNumber: Int, systemIdentifier: UInt64, isInRecovery: Bool, timeline: TimelineID) {
         self.versionNumber = versionNumber

@@ -7,7 +7,7 @@ import Glibc
 final class GuardLoop {
     private enum Source: UInt64 {
         case listener = 1
-        case connection, newcomer, timer, idleTimer, postmaster, signals, dataDirectory, terminator, watchdog
+        case connection, newcomer, timer, idleTimer, postmaster, signals, dataDirectory, terminator, watchdog, shutdown
     }
 
     let arguments: GuardArguments
@@ -31,6 +31,7 @@ final class GuardLoop {
     var pending: [GuardInput] = []
     private var log = GuardLog()
     let watchdog = WatchdogKeeper()
+    private let shutdown: ShutdownMonitor = ShutdownMonitor()
     private var isRunning = true
     private var isCountingIdleTime = false
 
@@ -48,7 +49,7 @@ final class GuardLoop {
         idleTimer = pgb_timerfd_create()
         inotify = pgb_inotify_create()
         signals = arguments.inProcess ? -1 : pgb_signalfd_create([SIGTERM, SIGCHLD], 2)
-        let made = [epoll, timer, idleTimer, inotify, watchdog.answered, watchdog.ordered]
+        let made = [epoll, timer, idleTimer, inotify, watchdog.answered, watchdog.ordered, shutdown.timer]
         guard made.allSatisfy({ $0 >= 0 }), arguments.inProcess || signals >= 0 else {
             throw GuardFiles.failure("could not make the guard's descriptors")
         }
@@ -68,6 +69,7 @@ final class GuardLoop {
         observe(idleTimer, .idleTimer)
         observe(inotify, .dataDirectory)
         observe(watchdog.answered, .watchdog)
+        observe(shutdown.timer, .shutdown)
         if signals >= 0 { observe(signals, .signals) }
         if let terminator { observe(terminator.descriptor, .terminator) }
         watchDataDirectory(arguments.dataDirectory)
@@ -107,6 +109,9 @@ final class GuardLoop {
         case .newcomer: greetNewcomer()
         case .connection: readOrders()
         case .watchdog: hearWatchdog()
+        case .shutdown:
+            guard pgb_timerfd_drain(shutdown.timer) == 1, core.status.state == .stopping, processes.postmaster > 0 else { return }
+            if let bytes: UInt64 = shutdown.sample(postmaster: processes.postmaster) { feed(.checkpointAdvanced(bytes: bytes)) }
         case .idleTimer:
             guard pgb_timerfd_drain(idleTimer) == 1, connection == nil, core.isIdle else { return }
             GuardLog.write("guard.idle")
@@ -129,6 +134,10 @@ final class GuardLoop {
         }
         let status = core.status
         tellOfWatchdog(before)
+        if status.state == .stopping, before.state != .stopping { shutdown.start() }
+        if status.lastExit?.cause == .fenced, before.lastExit == nil, before.state == .stopping {
+            tell("guard.stop_forced", "reason=\"the fast shutdown did not end in time; the next start runs crash recovery\"")
+        }
         guard status.state != before.state, status.state != .fencing else { return }
         let reason = status.fenceReason.map { " reason=\"\($0)\"" } ?? ""
         tell("guard.state", "state=\(status.state.rawValue) token=\(status.token?.description ?? "none")\(reason)")

@@ -56,7 +56,8 @@ import Testing
         bench.set("a", .stopped, lsn: 1000)
         #expect(bench.decide().orders[name("a")] == .restartInPlace(FencingToken(1)))
         bench.set("a", .primary, lsn: 1000)
-        #expect(bench.step().finished == .undone)
+        #expect(bench.step().finished == (failure == "unclean" ? .failed : .undone))
+        #expect(bench.cluster.state.finished.last?.message.contains("empties unlogged tables") == (failure == "unclean"))
         #expect(bench.primary?.phase == .serving)
         #expect(bench.primary?.token == FencingToken(1))
     }
@@ -90,6 +91,43 @@ import Testing
         bench.set("b", .replica, lsn: 1000)
         bench.cluster.release(.cleanStop)
         #expect(bench.step().assigned?.node == name("b"))
+    }
+
+    @Test func `a checkpoint is waited for while it advances, and for 60 s after that (D40)`() {
+        let bench: PolicyBench = switching()
+        bench.reports[name("a")]?.facts?.progress = ServerProgress(isRecovery: false, bytes: 1 << 30)
+        expectWaiting(bench: bench, phase: .checkpoint, seconds: 200)
+        #expect(bench.policy.explanation == "waiting for the primary's checkpoint, which is making progress")
+        #expect(bench.cluster.state.directives.last?.status == .running)
+        bench.reports[name("a")]?.facts?.progress = nil
+        expectWaiting(bench: bench, phase: .checkpoint, seconds: 59)
+        pass(bench, 1)
+        #expect(bench.step().finished == .failed)
+    }
+
+    @Test func `a shutdown checkpoint is waited for, and a stop that is forced after it is not reported as undone (SW1)`() {
+        let bench: PolicyBench = stopping()
+        bench.reports[name("a")]?.guardStatus?.checkpointBytes = 1 << 30
+        expectWaiting(bench: bench, phase: .stop, seconds: 100)
+        bench.set("a", .silentServer)
+        expectWaiting(bench: bench, phase: .stop, seconds: 4)
+        pass(bench, 1)
+        #expect(bench.step().advancedTo == .undo)
+        bench.set("a", .crashed)
+        #expect(bench.decide().orders[name("a")] == .restartInPlace(FencingToken(1)))
+        bench.set("a", .silentServer)
+        bench.reports[name("a")]?.facts?.progress = ServerProgress(isRecovery: true, bytes: 1 << 30)
+        expectWaiting(bench: bench, phase: .undo, seconds: 100)
+        bench.set("a", .primary)
+        #expect(bench.step().finished == .failed)
+    }
+
+    private func expectWaiting(bench: PolicyBench, phase: OperationRecord.Phase, seconds: Int) {
+        for _ in 0..<seconds {
+            pass(bench, 1)
+            bench.step()
+        }
+        #expect(bench.operation?.phase == phase)
     }
 
     private func switching() -> PolicyBench {

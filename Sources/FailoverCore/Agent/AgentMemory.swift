@@ -54,9 +54,18 @@ struct AgentMemory: Sendable {
     var checkpointedForRestart: String?
     /// RESTART: since when the server does not answer, and for how long it did not.
     var stoppedForRestart: (id: String, at: ClockStamp)?
+    /// RESTART: the guard had to force the stop of this directive.
+    var forcedRestart: String?
     var outages: [String: Double] = [:]
     /// The clone or rewind of `runningDirective` was begun.
     var reinitialized = false
+    /// Starts that PostgreSQL had refused before then.
+    var earlierRefusals: Int = 0
+    /// Of the main lane, since `runningDirective` began.
+    var failures: FailureStreak = FailureStreak()
+    /// Why the latest clone was begun.
+    var cloneReason: String?
+    private(set) var delayed: DelayedReplica = DelayedReplica()
     var progress = JobProgress()
     /// Why the last restore or recovery failed; shown during the next attempt too.
     private(set) var restoreError: String?
@@ -106,6 +115,7 @@ struct AgentMemory: Sendable {
         }
         notStreamingSince = runs && !streams ? notStreamingSince ?? c.now : nil
         watch.observe(c)
+        delayed.observe(server: c.server, now: c.now)
         slots.observe(c)
         let open = Set(c.state.directives.filter { $0.targetNode == c.me && $0.isOpen }.map(\.id))
         directiveResults = directiveResults.filter { open.contains($0.key) }
@@ -137,7 +147,9 @@ struct AgentMemory: Sendable {
 
     mutating func finish(_ action: PostgresAction, _ outcome: PostgresOutcome, now: ClockStamp) {
         switch AgentMemory.lane(of: action) {
-        case .main: job = nil
+        case .main:
+            job = nil
+            failures.record(action: action, outcome: outcome, now: now)
         case .pledge: pledgeJob = nil
         case .background: backgroundJob = nil
         }
@@ -185,6 +197,7 @@ struct AgentMemory: Sendable {
             rewindFailed = false
             restoreError = nil
             completedJobDiverged = false
+            delayed = DelayedReplica()
             copies = CopyPause()
         case (.checkpoint, _):
             if let id = orderedCheckpoint {

@@ -64,7 +64,7 @@ struct FollowWatch: Sendable {
         startStreamingSince = now.isStreaming ? startStreamingSince ?? c.now : nil
         let streams = startStreamingSince.map { c.now.since($0) >= .seconds(2) } ?? false
         let isSamePlace = startup.map { FollowWatch.place($0.facts) == FollowWatch.place(now) } ?? false
-        if streams || now.isBusy || !isSamePlace { startup = (now, c.now) }
+        if streams || now.isBusy || c.facts?.progress != nil || !isSamePlace { startup = (now, c.now) }
     }
 
     /// How far a start has come: the segment that it is at, and what it has read.

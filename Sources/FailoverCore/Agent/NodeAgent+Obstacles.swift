@@ -14,6 +14,7 @@ extension NodeAgent {
 
     /// Why a running replica can never stream again: the primary has removed the WAL that comes next.
     func missingWAL(_ primary: PrimaryRecord, _ c: AgentContext) -> String? {
+        guard !memory.delayed.hasPendingWAL(now: c.now) else { return nil }
         guard let end = memory.watch.idlePosition(c.now), let upstream = c.report(of: primary.node)?.facts?.server,
             !upstream.isInRecovery, let oldest = upstream.oldestWAL, end < oldest
         else { return nil }
@@ -36,8 +37,13 @@ extension NodeAgent {
     func obstacle(_ c: AgentContext) -> String? {
         if let error = memory.restoreError, c.facts?.dataDirectory != .present || c.facts?.pendingRecovery != nil { return error }
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
+        if let progress: String = progressText(c) { return progress }
         if c.holdsLease { return delayedCommits(c) }
         guard let since = memory.watch.since, c.now.since(since) >= FollowWatch.patience, memory.job == nil else { return nil }
+        if c.server != nil, memory.delayed.hasPendingWAL(now: c.now) {
+            let cause: String = memory.delayed.delay.map { "recovery_min_apply_delay = \($0)" } ?? "a pause or a recovery conflict"
+            return "it streams again once the WAL in its pg_wal is replayed, which waits for \(cause)"
+        }
         let reinit = "replace its data with `pgbastion node reinit \(c.me)`"
         if c.state.paused != nil, c.guardStatus?.postmasterPID == nil { return "it is not started while the cluster is paused" }
         if let activity = memory.watch.stuckStart(c.now) { return "its server starts and gets no further (\(activity)); \(reinit)" }
@@ -45,6 +51,19 @@ extension NodeAgent {
         if let why = memory.failure ?? memory.watch.failure { return why }
         guard c.guardStatus?.postmasterPID != nil else { return "its server is stopped; see the log of its daemon" }
         return c.facts?.sqlError ?? "its server does not stream; see PostgreSQL's log there"
+    }
+
+    /// The recovery or checkpoint that clients or a command are waiting for.
+    private func progressText(_ c: AgentContext) -> String? {
+        if let bytes: UInt64 = c.guardStatus?.checkpointBytes { return "shutdown checkpoint in progress, \(bytes >> 20) MiB written" }
+        guard c.guardStatus?.postmasterPID != nil, let progress: ServerProgress = c.facts?.progress else { return nil }
+        if progress.isRecovery {
+            let activity: String = c.facts?.startup.map { $0.activity.isEmpty ? "" : " (\($0.activity))" } ?? ""
+            return c.server == nil ? "recovery in progress\(activity), \(progress.bytes >> 20) MiB read and written" : nil
+        }
+        let mine: [DirectiveRecord] = c.state.directives.filter { $0.isOpen && $0.targetNode == c.me }
+        let isAwaited: Bool = mine.contains { $0.type == .checkpoint || $0.type == .restart }
+        return isAwaited ? "checkpoint in progress, \(progress.bytes >> 20) MiB written" : nil
     }
 
     /// Whether commits wait is told by the checkpointer, which reads no settings during a checkpoint at full speed.

@@ -20,6 +20,10 @@ extension NodeAgent {
             if let steps = leaveGap(primary, server, c) { return steps }
             return [reportPromotion(primary, server, c), .watchClosely].compactMap { $0 }
         }
+        // It may have been chosen while it was stopped and its settings were unknown.
+        if c.guardStatus?.state != .primary, let objection: String = memory.delayed.objection(node: c.me, state: c.state) {
+            return fail(primary.token, objection)
+        }
         if server.timeline.next != primary.timeline, memory.reservedFor != primary.token {
             guard memory.retryAt == nil else { return [.watchClosely] }
             memory.reservedFor = primary.token

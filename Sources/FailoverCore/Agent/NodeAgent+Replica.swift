@@ -12,22 +12,25 @@ extension NodeAgent {
         if c.guardStatus?.postmasterPID != nil { return followRunning(wanted, primary, c) }
         guard c.isStopped, memory.retryAt == nil else { return [] }
         guard mayStart(c) else { return [] }
-        guard c.facts?.dataDirectory == .present else { return clone(upstream, c) }
+        guard c.facts?.dataDirectory == .present else { return clone(upstream, reason: "the data directory is empty", c) }
         if let why = memory.watch.copyReason {
             memory.failure = why
-            return clone(upstream, c)
+            return clone(upstream, reason: why, c)
         }
         if let job = c.facts?.unfinishedJob {
             // D48: what ended well only waits for its first start; whatever was interrupted is never started.
             // One whose source was replaced meanwhile, and that did not fit any more when it ran, begins again.
-            return job.hasSuffix("-complete") && !memory.completedJobDiverged ? startAsStandby(wanted, c) : clone(upstream, c)
+            guard job.hasSuffix("-complete") else { return clone(upstream, reason: "D48: the last \(job) did not finish", c) }
+            guard memory.completedJobDiverged else { return startAsStandby(wanted, c) }
+            return clone(upstream, reason: "the last clone or rewind has diverged from the present primary", c)
         }
         guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
         if isForeign(stopped.control.systemIdentifier, c) { return [] }  // The facts may be older than the files.
         if ranWithoutToken(stopped, c) {
             // Same timeline, other records: positions prove nothing, and `pg_rewind` sees no fork.
-            memory.failure = "AG1: it ran writable on timeline \(stopped.end.timeline) without the token"
-            return clone(upstream, c)
+            let why: String = "AG1: it ran writable on timeline \(stopped.end.timeline) without the token"
+            memory.failure = why
+            return clone(upstream, reason: why, c)
         }
         let newestEnd = c.report(of: primary.node)?.facts?.server?.flushLSN
         switch c.lineage?.verdict(on: stopped.end, newestEnd: newestEnd) ?? .fits {
@@ -129,6 +132,7 @@ extension NodeAgent {
             return false
         }
         guard server.timeline != primary.timeline else { return false }
+        if server.applyDelay != nil, memory.delayed.hasPendingWAL(now: c.now) { return false }
         if case .diverged = c.lineage?.verdict(on: server.end, newestEnd: nil) { return true }
         return false
     }
@@ -141,12 +145,18 @@ extension NodeAgent {
         _ upstream: PostgresEndpoint, _ stopped: StoppedServer, _ primary: PrimaryRecord, _ c: AgentContext
     ) -> [AgentStep] {
         let canRewind = (stopped.control.hasChecksums || stopped.control.logHints) && !memory.rewindFailed
-        guard canRewind, stopped.end.timeline != primary.timeline else { return clone(upstream, c) }
+        guard canRewind, stopped.end.timeline != primary.timeline else {
+            let detail: String =
+                canRewind
+                ? "it is on the primary's timeline" : memory.rewindFailed ? "pg_rewind failed" : "checksums and wal_log_hints are off"
+            return clone(upstream, reason: "\(memory.failure ?? "it has diverged"), and it cannot be rewound: \(detail)", c)
+        }
         guard hasCheckpoint(primary, c) else { return [.watchClosely] }
         return [.act(.rewind(source: upstream))]
     }
 
-    private mutating func clone(_ primary: PostgresEndpoint, _ c: AgentContext) -> [AgentStep] {
+    private mutating func clone(_ primary: PostgresEndpoint, reason: String, _ c: AgentContext) -> [AgentStep] {
+        memory.cloneReason = reason
         memory.state = "cloning"
         let source = cloneSource(under: primary.node, c) ?? primary
         guard memory.copies.isOver(for: source, c.now) else { return [] }
@@ -192,9 +202,15 @@ extension NodeAgent {
             guard memory.backgroundJob == nil else { return [] }
             memory.runningDirective = directive.id
             memory.reinitialized = false
+            memory.failures = FailureStreak()
+        }
+        if let error: String = reinitializationError(c) {
+            memory.directiveResults[directive.id] = "\(error); the node keeps trying: correct the cause, then see `pgbastion status`"
+            return nil
         }
         if memory.reinitialized {
-            if c.server?.receiver?.status == "streaming" { memory.directiveResults[directive.id] = .some(nil) }
+            // After a copy that failed before it changed anything, the old data stream again.
+            if c.server?.receiver?.status == "streaming" { memory.directiveResults[directive.id] = .some(memory.failures.copyError) }
             return nil
         }
         if c.guardStatus?.postmasterPID != nil { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
@@ -211,11 +227,21 @@ extension NodeAgent {
             }
         }
         memory.reinitialized = true
+        memory.earlierRefusals = c.facts?.refusal?.count ?? 0
+        memory.cloneReason = "requested by `pgbastion node reinit`"
         guard !byRewind else { return [.act(.rewind(source: origin.endpoint))] }
         let keepOld = directive.params["keep_old_seconds"].flatMap { UInt64($0) }
         let isChosen = directive.params["from"] == nil && c.state.primary?.node == origin.endpoint.node
         let source = isChosen ? cloneSource(under: origin.endpoint.node, c) ?? origin.endpoint : origin.endpoint
         return [.act(.clone(source: source, slot: origin.slot, keepOldSeconds: keepOld))]
+    }
+
+    private func reinitializationError(_ c: AgentContext) -> String? {
+        if let error: String = memory.failures.persistentError { return error }
+        guard memory.reinitialized, c.guardStatus?.postmasterPID == nil, let refusal: StartRefusal = c.facts?.refusal,
+            refusal.count >= memory.earlierRefusals + 2
+        else { return nil }
+        return "PostgreSQL does not start: \(refusal.reason)"
     }
 
     /// Where a directive's data come from; `timeline` is the primary's, nil in a cluster without one, where nothing is rewound.

@@ -17,6 +17,13 @@ extension NodeAgent {
         if memory.runningDirective != directive.id {
             guard memory.backgroundJob == nil else { return nil }
             memory.runningDirective = directive.id
+            memory.failures = FailureStreak()
+        }
+        if c.guardStatus?.lastExit?.cause == .fenced, directive.params["pid"] != nil { memory.forcedRestart = directive.id }
+        if c.guardStatus?.postmasterPID == nil, let error: String = memory.failures.persistentError {
+            memory.directiveResults[directive.id] = "PostgreSQL does not start: \(error)"
+            memory.runningDirective = nil
+            return nil
         }
         // Once may be chance; twice for a reason of its own needs somebody.
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal, refusal.count >= 2 {
@@ -27,10 +34,16 @@ extension NodeAgent {
         if let server = c.server, server.isInRecovery || c.holdsLease {
             let since = memory.stoppedForRestart.flatMap { $0.id == directive.id ? $0.at : nil }
             memory.outages[directive.id] = since.map { Double(c.now.since($0).inMilliseconds) / 1000 }
-            memory.directiveResults[directive.id] = .some(nil)
+            let forced: String? = memory.forcedRestart == directive.id ? Self.forcedStopMessage(isReplica: server.isInRecovery) : nil
+            memory.directiveResults[directive.id] = .some(forced)
             memory.runningDirective = nil
         }
         return nil
+    }
+
+    private static func forcedStopMessage(isReplica: Bool) -> String {
+        "PostgreSQL runs again, but its fast shutdown made no progress and the stop was forced"
+            + (isReplica ? "" : "; crash recovery has emptied unlogged tables") + "; see PostgreSQL's log on that node"
     }
 
     private mutating func stopForRestart(_ directive: DirectiveRecord, _ c: AgentContext) -> [AgentStep]? {
@@ -40,6 +53,7 @@ extension NodeAgent {
             return [.act(.checkpoint), .watchClosely]
         }
         memory.runningDirective = directive.id
+        memory.failures = FailureStreak()
         if memory.stoppedForRestart?.id != directive.id { memory.stoppedForRestart = (directive.id, c.now) }
         return [.order(.stop(budgetMilliseconds: 5000)), .watchClosely]
     }

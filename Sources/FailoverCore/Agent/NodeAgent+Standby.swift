@@ -12,8 +12,10 @@ extension NodeAgent {
         wanted.slot = origin?.slot
         if c.guardStatus?.postmasterPID != nil { return keepRunning(wanted, c) }
         guard c.isStopped, memory.retryAt == nil, c.state.paused == nil || memory.runningDirective != nil else { return [] }
-        guard c.facts?.dataDirectory == .present else { return origin.map { cloneFrom($0) } ?? [] }
-        if let job = c.facts?.unfinishedJob, !job.hasSuffix("-complete") { return origin.map { cloneFrom($0) } ?? [] }  // D48
+        guard c.facts?.dataDirectory == .present else { return origin.map { cloneFrom($0, reason: "the data directory is empty") } ?? [] }
+        if let job = c.facts?.unfinishedJob, !job.hasSuffix("-complete") {
+            return origin.map { cloneFrom($0, reason: "D48: the last \(job) did not finish") } ?? []
+        }
         guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
         if isForeign(stopped.control.systemIdentifier, c) { return [] }
         guard stopped.wasStandby || stopped.hasBackupLabel == true else {
@@ -36,7 +38,8 @@ extension NodeAgent {
         return c.state.endpoint(of: source).map { ($0, c.me.slotName) }
     }
 
-    private mutating func cloneFrom(_ origin: (endpoint: PostgresEndpoint, slot: String?)) -> [AgentStep] {
+    private mutating func cloneFrom(_ origin: (endpoint: PostgresEndpoint, slot: String?), reason: String) -> [AgentStep] {
+        memory.cloneReason = reason
         memory.state = "cloning"
         return [.act(.clone(source: origin.endpoint, slot: origin.slot))]
     }

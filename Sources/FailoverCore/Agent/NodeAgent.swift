@@ -118,11 +118,13 @@ package struct NodeAgent: Sendable {
             let evidence = ReleaseEvidence(manner: clean ? .cleanStop : .fenced, endOfWAL: memory.stopped?.end)
             return [.release(primary.token, status.incarnation, evidence), .watchClosely]
         }
-        if status.postmasterPID != nil, status.token == primary.token, status.state == .primary || status.state == .armed {
+        // A planned stop that waits for its checkpoint is cut short as well.
+        let needsStop: Bool = status.state == .primary || status.state == .armed || status.checkpointBytes != nil
+        if status.postmasterPID != nil, status.token == primary.token, needsStop {
             if c.facts?.ignoresStop == true {
                 return [.order(.fence(token: primary.token, reason: "DE3: its server stands still")), .watchClosely]
             }
-            return [.order(.stop(budgetMilliseconds: 1000)), .watchClosely]  // SE6: a live primary gets up to 1 s
+            return [.order(.stop(budgetMilliseconds: GuardCore.urgentBudget.inMilliseconds)), .watchClosely]  // SE6
         }
         if c.isStopped {
             return [.order(.fence(token: primary.token, reason: "LE10: token \(primary.token) has ended")), .watchClosely]
@@ -136,6 +138,9 @@ package struct NodeAgent: Sendable {
     package mutating func finished(_ action: PostgresAction, _ outcome: PostgresOutcome, now: ClockStamp) {
         memory.finish(action, outcome, now: now)
     }
+
+    /// Why the clone that `evaluate` asked for is needed.
+    package var cloneReason: String? { memory.cloneReason }
 
     /// The shell began this job.
     package mutating func started(_ action: PostgresAction, now: ClockStamp) { memory.start(action, now: now) }
@@ -164,8 +169,10 @@ package struct NodeAgent: Sendable {
         r.runningDirective = memory.runningDirective
         r.job = memory.progress
         r.job.recovered = c.facts?.recovered
-        r.unfitToLead = c.unfitToLead
-        r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? r.unfitToLead ?? memory.slots.consumers.warning(now: c.now)
+        r.unfitToLead = c.unfitToLead ?? memory.delayed.objection(node: c.me, state: c.state)
+        // The delay of a replica that is tagged nofailover surprises nobody.
+        let unfit: String? = c.record?.tags.nofailover == true ? c.unfitToLead : r.unfitToLead
+        r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
         r.upstreamEnd = c.state.isStandby ? memory.upstreamEnd : nil
         r.acknowledgesWhenServing = true
         r.slotCopies = memory.slots.copies

@@ -25,8 +25,17 @@ extension GuardCore {
 
     private var exitCause: PostmasterExit.Cause {
         if status.state == .fencing { return .fenced }
-        guard status.state == .stopping, let stage = stopping?.stage else { return .unexpected }
-        return stage == .asked || stage == .terminated ? .ordered : .fenced
+        guard status.state == .stopping, let stopping else { return .unexpected }
+        return stopping.isClean ? .ordered : .fenced
+    }
+
+    /// SW1: only the escalation of a stop is postponed. Fencing does not consult the stop plan (LE4).
+    mutating func extendStop(checkpointBytes: UInt64, now: ClockStamp) {
+        guard var plan: StopPlan = stopping, plan.isClean, !plan.isUrgent else { return }
+        let stalledAt: ClockStamp = now.advanced(by: Self.checkpointStallTimeout)
+        if stalledAt.raw > plan.nextAt.raw { plan.nextAt = stalledAt }
+        plan.checkpointBytes = checkpointBytes
+        stopping = plan
     }
 
     /// GU3: nobody but this guard starts PostgreSQL writable or promotes it (AS4).

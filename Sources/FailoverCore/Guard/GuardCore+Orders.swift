@@ -25,7 +25,7 @@ extension GuardCore {
             startInPlace(spec, token, standbySignal: standbySignal, &out)
         case .adopt(let request): adopt(request, standbySignal: standbySignal, mismatch: mismatch, &out)
         case .promote(let token): promote(token, &out)
-        case .stop(let milliseconds): if hasPostmaster { beginStop(budget: .milliseconds(milliseconds), &out) }
+        case .stop(let milliseconds): if hasPostmaster { orderedStop(budget: .milliseconds(milliseconds), &out) }
         case .reload: if hasPostmaster { out.acts.append(.signalPostmaster(.reload)) }
         case .fence(let token, let reason): orderedFence(token, reason, &out)
         case .hold(let id, let token, let requestedAt, let milliseconds):
@@ -190,6 +190,13 @@ extension GuardCore {
         status.mayBeWritable = true
         writableToken = token
         out.acts.append(.signalPostmaster(.promoteFileAndUSR1))
+    }
+
+    private mutating func orderedStop(budget: Duration, _ out: inout Output) {
+        beginStop(budget: budget, &out)
+        guard budget <= Self.urgentBudget else { return }
+        stopping?.isUrgent = true
+        stopping?.checkpointBytes = nil
     }
 
     mutating func beginStop(budget: Duration, _ out: inout Output) {

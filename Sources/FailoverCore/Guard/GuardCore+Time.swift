@@ -13,6 +13,10 @@ extension GuardCore {
     static let holdMargin = Duration.seconds(10)
     /// What walsenders get after backends were terminated (D39).
     static let walsenderBudget = Duration.seconds(1)
+    /// How long a stop may continue after the last progress of its checkpoint. Also what walsenders get after that checkpoint.
+    static let checkpointStallTimeout: Duration = .seconds(3)
+    /// SE6: what a live primary gets in a failover. A stop with at most this budget does not wait for its checkpoint.
+    static let urgentBudget: Duration = .seconds(1)
 
     var hasLease: Bool { [.armed, .primary, .stopping].contains(status.state) && status.token != nil }
 
@@ -145,7 +149,8 @@ extension GuardCore {
         switch plan.stage {
         case .asked:
             out.acts.append(.signalPostmaster(.terminateBackends))
-            stopping = StopPlan(stage: .terminated, nextAt: out.now.advanced(by: Self.walsenderBudget))
+            stopping?.stage = .terminated
+            stopping?.nextAt = out.now.advanced(by: Self.walsenderBudget)
         case .terminated:
             out.acts.append(.signalPostmaster(.immediate))
             stopping = StopPlan(stage: .quit, nextAt: out.now.advanced(by: stopBudget))

@@ -67,6 +67,7 @@ package struct GuardCore: Sendable, Hashable {
         case .postmasterStarted(let pid): postmasterStarted(pid)
         case .postmasterExited(let waitStatus): postmasterExited(waitStatus, &out)
         case .sweepResult(let count): sweepFound(count, &out)
+        case .checkpointAdvanced(let bytes): extendStop(checkpointBytes: bytes, now: now)
         case .rogueSignal(let signal): rogue(signal, &out)
         case .strangerIdentified(let stranger): strangerIdentified(stranger, &out)
         case .terminate: terminate(&out)
@@ -126,6 +127,11 @@ extension GuardCore {
         enum Stage: Sendable, Hashable { case asked, terminated, quit, killed }
         var stage = Stage.asked
         var nextAt: ClockStamp
+        /// The next primary waits for this stop, so progress does not extend it.
+        var isUrgent: Bool = false
+        var checkpointBytes: UInt64?
+
+        var isClean: Bool { stage == .asked || stage == .terminated }
     }
 
     /// GU1.
@@ -153,6 +159,7 @@ extension GuardCore {
         status.holdID = hold?.id
         status.clusterID = clusterID
         status.watchdog = watchdogStatus
+        status.checkpointBytes = hasPostmaster ? stopping?.checkpointBytes : nil
         var effects = out.acts
         if let refusal = out.refusal {
             effects.append(.report(.refused(rule: refusal.rule, reason: refusal.reason, status: status)))

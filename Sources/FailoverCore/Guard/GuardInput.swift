@@ -14,6 +14,8 @@ package enum GuardInput: Sendable, Hashable {
     case postmasterExited(waitStatus: Int32)
     /// The answer to `sweep`: living processes found by that pass, before its kill took effect.
     case sweepResult(processesLeft: Int)
+    /// The shutdown checkpoint has advanced, and has written `bytes` so far.
+    case checkpointAdvanced(bytes: UInt64)
     /// GU3: something nobody but this guard may do.
     case rogueSignal(RogueSignal)
     /// The answer to `identifyStranger`: the postmaster that runs in the data directory; nil when none was found, only

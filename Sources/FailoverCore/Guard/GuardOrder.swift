@@ -21,7 +21,8 @@ package enum GuardOrder: Sendable, Codable, Hashable {
     /// Write the `promote` file and send SIGUSR1, as `pg_ctl promote` does.
     case promote(token: FencingToken)
     /// SIGINT; after `budgetMilliseconds` backends are terminated, 1 s later comes SIGQUIT, S later the kill (D39). A stop
-    /// that got beyond SIGTERM is reported with the cause `fenced`: it was not clean.
+    /// that got beyond SIGTERM is reported with the cause `fenced`: it was not clean. A shutdown checkpoint that advances
+    /// postpones both steps, unless the budget is at most `GuardCore.urgentBudget`. The lease deadline is never postponed.
     case stop(budgetMilliseconds: Int64)
     /// SIGHUP to the postmaster, after the settings file changed.
     case reload
@@ -133,6 +134,8 @@ package struct GuardStatus: Sendable, Codable, Hashable {
     package var fenceAt: ClockStamp?
     /// D8; nil when none is configured.
     package var watchdog: WatchdogStatus?
+    /// What the shutdown checkpoint has written, while the guard waits for it; nil otherwise.
+    package var checkpointBytes: UInt64?
 
     package init(incarnation: GuardIncarnation) {
         self.incarnation = incarnation

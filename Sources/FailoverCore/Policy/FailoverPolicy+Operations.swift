@@ -234,11 +234,18 @@ extension FailoverPolicy {
             memory.progressAt = c.now
             memory.progressLSN = replayed
         }
+        if report.isStoppingOrRecovering { noteProgress(of: "recovery on \"\(primary.node)\"", c) }
         let starting = report.facts?.server == nil
         let limit = starting ? settings.primaryStartTimeout : settings.promoteTimeout
         if let at = memory.progressAt, c.now.since(at) >= limit {
             giveUp("no progress for \(limit.inMilliseconds / 1000) s")
         }
+    }
+
+    /// The text has no numbers, because each new explanation may be recorded. The node's report has them.
+    private mutating func noteProgress(of work: String, _ c: PolicyContext) {
+        memory.progressAt = c.now
+        memory.explanation = "waiting for \(work), which is making progress"
     }
 
     private func settle(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
@@ -257,15 +264,20 @@ extension FailoverPolicy {
 
     // MARK: switchover
 
+    /// The detail of phase `undo`, by which a new leader knows it too.
+    private static let uncleanShutdown: String = "D37: the primary did not shut down cleanly"
+
     private mutating func checkpoint(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         let directive = "\(operation.id)-checkpoint-\(operation.fromToken)"
         guard let result = c.fresh(operation.from)?.directiveResults[directive] else {
             // AG26: the primary makes none before.
             let awaited = awaitedSlot(operation, c)
             if let awaited { memory.explanation = "AG26: \"\(operation.to?.rawValue ?? "")\" gets logical slot \"\(awaited.slot)\" first" }
-            if memory.timeInPhase(c.now) >= settings.checkpointTimeout {
+            let isOrdered: Bool = awaited == nil && c.state.directives.contains { $0.id == directive && $0.isOpen }
+            if isOrdered, c.fresh(operation.from)?.facts?.progress != nil { noteProgress(of: "the primary's checkpoint", c) }
+            if memory.timeWithoutProgress(c.now) >= settings.checkpointTimeout {
                 let slow = awaited.map { "the target did not get logical slot \"\($0.slot)\"" + ($0.reason.map { " (\($0))" } ?? "") }
-                finish(operation, .failed, "\(slow ?? "the checkpoint took longer than 60 s"); nothing was changed", c, &d)
+                finish(operation, .failed, "\(slow ?? "the checkpoint made no progress for 60 s"); nothing was changed", c, &d)
             }
             return
         }
@@ -273,7 +285,7 @@ extension FailoverPolicy {
             return finish(operation, .failed, "the checkpoint failed: \(error); nothing was changed", c, &d)
         }
         guard let lag = lag(of: operation.to, c), lag <= settings.replicaMaxLagBytes else {
-            if memory.timeInPhase(c.now) >= settings.checkpointTimeout {
+            if memory.timeWithoutProgress(c.now) >= settings.checkpointTimeout {
                 finish(operation, .failed, "the target is too far behind; nothing was changed", c, &d)
             }
             return
@@ -287,7 +299,8 @@ extension FailoverPolicy {
     }
 
     private mutating func stopAndReceive(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
-        let waited = memory.timeInPhase(c.now)
+        if c.fresh(operation.from)?.guardStatus?.checkpointBytes != nil { noteProgress(of: "the primary's shutdown checkpoint", c) }
+        let waited = memory.timeWithoutProgress(c.now)
         guard let report = c.fresh(operation.from), let status = report.guardStatus, status.postmasterPID == nil,
             status.allProcessesGone, let stopped = report.stopped
         else {
@@ -295,7 +308,7 @@ extension FailoverPolicy {
             return
         }
         guard stopped.isCleanShutdown else {
-            return advance(operation, .undo, "D37: the primary did not shut down cleanly", &d)
+            return advance(operation, .undo, Self.uncleanShutdown, &d)
         }
         guard let target = c.fresh(operation.to), let position = target.position,
             position.timeline == stopped.end.timeline, position.lsn >= stopped.end.lsn
@@ -344,15 +357,20 @@ extension FailoverPolicy {
     }
 
     /// SW2: the old primary is started again in place, under its lease.
-    private func undo(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
+    private mutating func undo(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         guard let from = operation.from else { return }
-        if let report = c.fresh(from), report.guardStatus?.state == .primary,
-            report.facts?.server?.isInRecovery == false
-        {
-            return finish(operation, .undone, operation.detail, c, &d)
+        let report: NodeReport? = c.fresh(from)
+        if report?.guardStatus?.lastExit?.cause == .fenced || report?.stopped?.isCleanShutdown == false { memory.wasShutdownForced = true }
+        if report?.guardStatus?.state == .primary, report?.facts?.server?.isInRecovery == false {
+            guard memory.wasShutdownForced || operation.detail == Self.uncleanShutdown else {
+                return finish(operation, .undone, operation.detail, c, &d)
+            }
+            let outcome: String = "\"\(from)\" is the primary again after a forced stop and crash recovery, which empties unlogged tables"
+            return finish(operation, .failed, "\(operation.detail); \(outcome); see PostgreSQL's log there", c, &d)
         }
+        if report?.isStoppingOrRecovering == true { noteProgress(of: "the restart of \"\(from)\"", c) }
         let released = c.state.primary?.phase == .ended
-        if released || memory.timeInPhase(c.now) >= settings.primaryStartTimeout {
+        if released || memory.timeWithoutProgress(c.now) >= settings.primaryStartTimeout {
             return advance(operation, .pledge, "the old primary could not be started again", &d)
         }
         d.orders[from] = .restartInPlace(operation.fromToken)

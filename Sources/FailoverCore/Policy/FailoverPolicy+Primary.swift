@@ -63,13 +63,22 @@ extension FailoverPolicy {
             return "the postmaster on \"\(primary.node)\" was stopped by a signal, and nobody new can connect"
         }
         guard let since = memory.unresponsiveSince else { return nil }
-        if c.now.since(since) >= settings.unresponsiveAfter {
+        if c.now.since(since) >= settings.unresponsiveAfter, !waitsForProgress(of: primary, report, c) {
             return "PostgreSQL on \"\(primary.node)\" has not answered for \(settings.unresponsiveAfter.inMilliseconds / 1000) s"
         }
         guard let still = report?.facts?.stillMilliseconds, Duration.milliseconds(still) >= settings.hangsAfter,
             c.now.since(memory.heardAt) >= settings.hangsAfter
         else { return nil }
         return "PostgreSQL on \"\(primary.node)\" hangs: no process of it works, and no replica hears of it"
+    }
+
+    /// A shutdown checkpoint is waited for while it advances. So is crash recovery, unless a replica can take over without loss.
+    private func waitsForProgress(of primary: PrimaryRecord, _ report: NodeReport?, _ c: PolicyContext) -> Bool {
+        guard let progressAt: ClockStamp = memory.primaryProgressAt, c.now.since(progressAt) < settings.unresponsiveAfter else {
+            return false
+        }
+        let isPlanned: Bool = report?.guardStatus?.state == .stopping || c.state.openRestart(of: primary) != nil
+        return isPlanned || settings.onPostmasterCrash == .restart || !hasProvableAlternative(to: primary, c)
     }
 
     /// - Returns: whether the lease cannot be renewed any more.

@@ -88,6 +88,8 @@ extension FailoverPolicy {
 
     private func closeDirectives(_ c: PolicyContext, _ d: inout PolicyDecision) {
         for directive in c.state.directives where directive.isOpen {
+            // The switchover closes it, and needs its result until the target has caught up.
+            if directive.type == .checkpoint, let id = c.state.operation?.id, directive.params["operation_id"] == id { continue }
             let report = c.fresh(directive.targetNode)
             if let result = report?.directiveResults[directive.id] {
                 d.propose(

@@ -72,6 +72,10 @@ package struct NodeReport: Sendable, Codable, Hashable {
         guard let g = guardStatus else { return false }
         return g.state == .armed && g.postmasterPID == nil && g.allProcessesGone
     }
+    /// The guard waits for a shutdown checkpoint, or recovery advances.
+    var isStoppingOrRecovering: Bool {
+        guardStatus?.checkpointBytes != nil || (guardStatus?.postmasterPID != nil && facts?.progress?.isRecovery == true)
+    }
     /// Streams from an upstream now.
     package var isStreaming: Bool {
         facts?.server?.isInRecovery == true && facts?.server?.receiver?.status == "streaming"

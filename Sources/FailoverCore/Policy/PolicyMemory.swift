@@ -16,9 +16,14 @@ struct PolicyMemory: Sendable {
     private(set) var phaseSince: ClockStamp?
     private var phaseKey = ""
     private var operationID = ""
-    /// Progress of a promotion: the last replay position seen, and when it moved.
+    /// When the work of the present phase last advanced, and the last replay position seen during a promotion.
     var progressAt: ClockStamp?
     var progressLSN: LSN?
+    /// The old primary of the running switchover was seen stopped without a shutdown checkpoint.
+    var wasShutdownForced: Bool = false
+    /// When the recovery or the shutdown checkpoint of the serving primary last advanced.
+    private(set) var primaryProgressAt: ClockStamp?
+    private var copiedBytes: [NodeName: UInt64] = [:]
     /// Replicas seen not streaming from the primary.
     private(set) var lostSince: [NodeName: ClockStamp] = [:]
     private(set) var oneDataNodeSince: ClockStamp?
@@ -33,6 +38,7 @@ struct PolicyMemory: Sendable {
     private(set) var holdSince: (id: UInt64, at: ClockStamp)?
     /// Since when leases are granted for less than expiry still waits for (LE12).
     private(set) var shorterSince: ClockStamp?
+    /// When an open directive was first seen, or when its node last made progress.
     private(set) var directivesSince: [String: ClockStamp] = [:]
     private(set) var crashSince: ClockStamp?
     private(set) var crashes: [ClockStamp] = []
@@ -76,9 +82,19 @@ struct PolicyMemory: Sendable {
         }
         let isShorter = c.state.leases.durationMilliseconds < c.state.leases.waitMilliseconds
         shorterSince = isShorter ? shorterSince ?? c.now : nil
-        let open = c.state.directives.filter(\.isOpen).map(\.id)
-        directivesSince = directivesSince.filter { open.contains($0.key) }
-        for id in open where directivesSince[id] == nil { directivesSince[id] = c.now }
+        observeDirectives(c)
+    }
+
+    private mutating func observeDirectives(_ c: PolicyContext) {
+        let open: [DirectiveRecord] = c.state.directives.filter(\.isOpen)
+        directivesSince = directivesSince.filter { known in open.contains { $0.id == known.key } }
+        for directive in open {
+            if directivesSince[directive.id] == nil { directivesSince[directive.id] = c.now }
+            guard let report: NodeReport = c.fresh(directive.targetNode) else { continue }
+            let isCopying: Bool = report.job.bytesCopied != copiedBytes[report.node]
+            copiedBytes[report.node] = report.job.bytesCopied
+            if isCopying || report.isStoppingOrRecovering || report.facts?.progress != nil { directivesSince[directive.id] = c.now }
+        }
     }
 
     private mutating func observeOperation(_ c: PolicyContext) {
@@ -86,6 +102,7 @@ struct PolicyMemory: Sendable {
         if operation?.id != operationID {
             operationID = operation?.id ?? ""
             excluded = []
+            wasShutdownForced = false
         }
         let wantedBallot = operation?.ballot ?? .never
         if wantedBallot != ballot {
@@ -139,6 +156,7 @@ struct PolicyMemory: Sendable {
         }
         let runs = report.guardStatus?.postmasterPID != nil
         unresponsiveSince = runs && report.facts?.server == nil ? unresponsiveSince ?? c.now : nil
+        if report.isStoppingOrRecovering { primaryProgressAt = c.now }
         let bad = report.facts?.storage == .stalled || report.facts?.storage == .broken
         storageBadSince = bad ? storageBadSince ?? c.now : nil
         if report.hasStoppedUnderLease {
@@ -169,4 +187,6 @@ struct PolicyMemory: Sendable {
     }
 
     func timeInPhase(_ now: ClockStamp) -> Duration { phaseSince.map { now.since($0) } ?? .zero }
+
+    func timeWithoutProgress(_ now: ClockStamp) -> Duration { progressAt.map { now.since($0) } ?? timeInPhase(now) }
 }

@@ -48,6 +48,7 @@ package struct PolicySettings: Sendable, Hashable {
     /// SE6: how long an operator's choice of the new primary stands without a proof for it.
     package var fixedTargetTimeout: Duration = .seconds(30)
     package var leaseTimeout: Duration = .seconds(3)
+    /// Counted from the last progress, like `stopTimeout`, `primaryStartTimeout` and `promoteTimeout`.
     package var checkpointTimeout: Duration = .seconds(60)
     package var holdTime: Duration = .milliseconds(30)
     /// D39: fast stop, then the backends are terminated.

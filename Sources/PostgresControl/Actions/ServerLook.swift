@@ -10,6 +10,9 @@ actor ServerLook {
     private var lookedAt: ContinuousClock.Instant?
     private var oldestWAL: LSN?
     private var commitsWaiting: Int?
+    private var progress: ProgressProbe = ProgressProbe()
+    private var notStreamingSince: ContinuousClock.Instant?
+    private var replayHold: (checkedAt: ContinuousClock.Instant, isHeld: Bool)?
     private let executor: QueueExecutor
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -24,6 +27,8 @@ actor ServerLook {
         facts.unarchivedWAL = unarchived()
         RestoredData(input: input).complete(&facts)
         if input.methodRestoreCommand != nil { facts.restoresWAL = true }
+        facts.progress = progress.measure(server: facts.server, dataDirectory: input.dataDirectory)
+        if await isReplayHeld(server: facts.server) { facts.server?.isReplayHeld = true }
         guard let server = facts.server else {
             facts.startup = facts.dataDirectory == .present ? ServerProcesses.startup(input.dataDirectory) : nil
             return
@@ -37,6 +42,29 @@ actor ServerLook {
         }
         facts.server?.oldestWAL = oldestWAL
         facts.server?.commitsWaiting = server.synchronousStandbyNames.isEmpty ? commitsWaiting : nil
+    }
+
+    /// Without a delay, not asked in the first seconds without a stream, so that a failover does not wait for the answer.
+    private func isReplayHeld(server: ServerFacts?) async -> Bool {
+        guard let server, server.isInRecovery, server.receiver?.status != "streaming" else {
+            (notStreamingSince, replayHold) = (nil, nil)
+            return false
+        }
+        let now: ContinuousClock.Instant = .now
+        let since: ContinuousClock.Instant = notStreamingSince ?? now
+        notStreamingSince = since
+        guard server.applyDelay != nil || now - since >= .seconds(10) else { return false }
+        if let replayHold, now - replayHold.checkedAt < .seconds(1) { return replayHold.isHeld }
+        let question: String = """
+            SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin')
+              OR wait_event IN ('RecoveryApplyDelay', 'RecoveryPause') OR wait_event LIKE 'RecoveryConflict%')
+            """
+        let isHeld: Bool
+        do { isHeld = try await session.run(question, within: .milliseconds(150)).first?.value == "1" } catch {
+            isHeld = server.applyDelay != nil || server.isReplayPaused
+        }
+        replayHold = (now, isHeld)
+        return isHeld
     }
 
     private func unarchived() -> String? {

@@ -33,7 +33,7 @@ struct ServerProcesses: Sendable {
     /// `postgres: NAME: startup recovering …`, padded with spaces or zeros.
     static func title(_ commandLine: String) -> String {
         let text = String(commandLine.prefix { $0 != "\0" }).trimmedLine
-        for kind in ["startup", "walreceiver"] {
+        for kind in ["startup", "walreceiver", "checkpointer"] {
             guard let found = text.firstRange(of: ": " + kind) else { continue }
             return String(text[text.index(found.lowerBound, offsetBy: 2)...])
         }

@@ -39,6 +39,8 @@ struct ProgramRunner: Sendable {
     var workingDirectory: String = "/"
     /// Asked every second; false ends the program.
     var mayGoOn: (@Sendable () -> Bool)?
+    /// The program is killed, and `timeout` is thrown, once it has made no progress for this long.
+    var stallTimeout: Duration?
 
     /// - Parameter onLine: Called for each line; an error it throws ends the program.
     func run(
@@ -66,6 +68,7 @@ struct ProgramRunner: Sendable {
     ) async throws -> ProgramResult {
         var options = PlatformOptions()
         options.processGroupID = 0
+        let hasStalled: LiveValue<Bool> = LiveValue(false)
         let result = try await Subprocess.run(
             .path(FilePath(binDirectory + "/" + name)), arguments: Arguments(arguments), environment: variables(passfile),
             workingDirectory: FilePath(workingDirectory), platformOptions: options, input: .none, output: .sequence, error: .sequence
@@ -82,7 +85,15 @@ struct ProgramRunner: Sendable {
                     try execution.send(signal: .kill, toProcessGroup: true)
                 }
             }
+            let monitor = stallTimeout.map { timeout in
+                Task {
+                    try await ProgressProbe.waitForStall(pid: execution.processIdentifier.value, timeout: timeout)
+                    hasStalled.value = true
+                    try execution.send(signal: .kill, toProcessGroup: true)
+                }
+            }
             defer {
+                monitor?.cancel()
                 timer?.cancel()
                 watcher?.cancel()
             }
@@ -92,6 +103,9 @@ struct ProgramRunner: Sendable {
             let output = try await ProgramRunner.lines(of: execution.standardOutput, onLine, end)
             let said = try await errors
             return Printed(output: output, errors: said)
+        }
+        guard !hasStalled.value else {
+            throw BastionError(.timeout, "\"\(name)\" made no progress and was killed", hint: "check the disk of the data directory")
         }
         return ProgramResult(
             succeeded: result.terminationStatus.isSuccess, status: "\(name): \(result.terminationStatus)",

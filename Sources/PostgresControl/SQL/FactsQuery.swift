@@ -26,7 +26,7 @@ struct FactsQuery: Sendable {
               y.min_recovery_end_lsn, y.min_recovery_end_timeline, i.data_page_checksum_version,
               i.bytes_per_wal_segment, \(FactsQuery.commandLineValues), \(FactsQuery.foreignValues),
               current_setting('ssl'), current_setting('ssl_cert_file') = \(ServerWorker.literal(certificate)),
-              pg_conf_load_time(), pg_snapshot_xmax(pg_current_snapshot())
+              pg_conf_load_time(), pg_snapshot_xmax(pg_current_snapshot()), current_setting('recovery_min_apply_delay')
             FROM pg_control_system() s, pg_control_checkpoint() c, pg_control_recovery() y, pg_control_init() i,
               (SELECT pg_is_in_recovery() AS rec) r;
             SELECT status, sender_host, sender_port, \(version.receiverFlushColumn), received_tli, latest_end_lsn
@@ -56,7 +56,7 @@ struct FactsQuery: Sendable {
     }
 
     func read(_ tables: [SQLTable]) throws(SQLFailure) -> Answer {
-        guard tables.count == 4, let row = tables[0].rows.first, row.count == 29 else { throw FactsQuery.unreadable }
+        guard tables.count == 4, let row = tables[0].rows.first, row.count == 30 else { throw FactsQuery.unreadable }
         func text(_ column: Int) -> String { row[column] ?? "" }
         guard let number = Int(text(0)), let system = UInt64(text(1)), let timeline = UInt32(text(18)),
             let checkpoint = LSN(text(16)), let redo = LSN(text(17)), let bytes = UInt64(text(22))
@@ -82,6 +82,7 @@ struct FactsQuery: Sendable {
         let foreign = FactsQuery.readForeign(text(24))
         server.postmasterStartedAt = row[15]
         server.transactions = row[28].flatMap { UInt64($0) }
+        server.applyDelay = text(29) == "0" ? nil : row[29]
         var encryption = EncryptionFacts(isOn: text(25) == "on")
         encryption.isForMembers = encryption.isOn && text(26) == "t" ? true : nil
         server.encryption = encryption

@@ -56,7 +56,10 @@ struct WALEnd: Sendable {
         guard lookup.segments.contains(first), let last = lookup.lastSegment(of: timeline) else { return nil }
         let bounds = ["-p", walDirectory, "-s", "\(start)", "-e", "\(LSN((last + 1) * segmentBytes))"]
         let names = [first, WALSegment(timeline: timeline, number: last)].map { $0.name(segmentBytes: segmentBytes) }
-        return try await programs.run("pg_waldump", bounds + arguments + names, within: .seconds(120))
+        // It reads all WAL since the last checkpoint, which can be hundreds of gigabytes.
+        var runner: ProgramRunner = programs
+        runner.stallTimeout = .seconds(120)
+        return try await runner.run("pg_waldump", bounds + arguments + names)
     }
 }
 

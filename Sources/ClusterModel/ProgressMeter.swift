@@ -1,0 +1,84 @@
+/// The kernel's counters for one process.
+///
+/// - Source: proc(5), the files `stat`, `io`, `schedstat` and `wchan`. None of them waits for a disk or for the memory of the process.
+package struct ProcessSample: Sendable, Hashable {
+    /// `R` runs, `D` waits for a disk, `S` sleeps, `T` was stopped.
+    let state: Character
+    /// Read and written, including the page cache.
+    let bytes: UInt64
+    /// Changes whenever the process is scheduled.
+    let schedule: String
+    /// It sleeps until something happens, such as the arrival of WAL; false also if the kernel does not say.
+    let waitsOnLatch: Bool
+    /// True of the checkpointer, and of no backend.
+    package let ignoresTermination: Bool
+
+    /// nil if the process has ended.
+    ///
+    /// - Parameter read: Returns the contents of a file, or an empty string.
+    package init?(pid: Int32, read: (String) -> String) {
+        // The counters of the task exclude children, such as `restore_command`.
+        let directory: String = "/proc/\(pid)/task/\(pid)/"
+        let stat: String = read(directory + "stat")
+        guard let nameEnd: String.Index = stat.lastIndex(of: ")") else { return nil }
+        let fields: [Substring] = stat[nameEnd...].dropFirst().split(separator: " ")
+        guard fields.count > 30, let state: Character = fields[0].first, let ignored: UInt64 = UInt64(fields[30]) else { return nil }
+        self.state = state
+        ignoresTermination = ignored & (1 << 14) != 0
+        schedule = read(directory + "schedstat")
+        let channel: String = read(directory + "wchan")
+        waitsOnLatch = channel.hasPrefix("ep_poll") || channel.hasPrefix("do_epoll")
+        let lines: [Substring] = read(directory + "io").split(separator: "\n").filter { $0.dropFirst().hasPrefix("char: ") }
+        bytes = lines.compactMap { UInt64($0.dropFirst("rchar: ".count)) }.reduce(0, &+)
+    }
+
+    var isActive: Bool { state == "R" || state == "D" }
+}
+
+/// Distinguishes processes that work through a recovery or a checkpoint from those that wait or hang.
+package struct ProgressMeter: Sendable {
+    /// A startup process that waits for WAL reads its last pages again at each retry, usually below this rate.
+    private static let minimumBytesPerSecond: Double = 65_536
+    /// After progress, one request to a saturated disk may take this long.
+    private static let diskWaitTimeout: Duration = .seconds(10)
+
+    /// Read and written since the first samples.
+    package private(set) var bytes: UInt64 = 0
+    private var previous: [Int32: ProcessSample] = [:]
+    private var timeSinceProgress: Duration?
+
+    package init() {}
+
+    /// - Parameter elapsed: The time since the previous call.
+    /// - Returns: Whether any of the processes has advanced since then.
+    package mutating func record(samples: [Int32: ProcessSample], elapsed: Duration) -> Bool {
+        var hasAdvanced: Bool = false
+        for (pid, sample) in samples {
+            guard let before: ProcessSample = previous[pid], sample.bytes >= before.bytes else { continue }
+            let transferred: UInt64 = sample.bytes - before.bytes
+            bytes += transferred
+            let transfers: Bool = transferred > 0 && Double(transferred) >= Self.minimumBytesPerSecond * elapsed.inSeconds
+            let isWaiting: Bool = before.waitsOnLatch && sample.waitsOnLatch
+            // Sorting buffers and fsync transfer nothing. A process on a hung disk is not scheduled any more.
+            let works: Bool = before.isActive && sample.isActive && before.schedule != sample.schedule
+            hasAdvanced = hasAdvanced || (transfers && !isWaiting) || works
+        }
+        previous = samples
+        timeSinceProgress = hasAdvanced ? Duration.zero : timeSinceProgress.map { $0 + elapsed }
+        guard !hasAdvanced, let waited: Duration = timeSinceProgress else { return hasAdvanced }
+        return waited < Self.diskWaitTimeout && samples.values.contains { $0.state == "D" }
+    }
+}
+
+/// A recovery or a checkpoint that has advanced within the last second.
+package struct ServerProgress: Sendable, Codable, Hashable {
+    /// false: a checkpoint.
+    package var isRecovery: Bool
+    /// Read and written since the progress began.
+    package var bytes: UInt64
+
+    package init(isRecovery: Bool, bytes: UInt64) {
+        self.isRecovery = isRecovery
+        self.bytes = bytes
+    }
+}
