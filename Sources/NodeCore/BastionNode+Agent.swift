@@ -87,7 +87,8 @@ extension BastionNode {
         switch action {
         case .clone(let source, _, _):
             let place = source.isOutside ? "\(source.host):\(source.port), which this cluster follows" : source.node.rawValue
-            log(.info, "agent.clone", "cloning the data directory from \(place)", fields(source))
+            let reason: String = agent.cloneReason.map { ": \($0)" } ?? ""
+            log(.info, "agent.clone", "cloning the data directory from \(place)\(reason)", fields(source))
         case .rewind(let source):
             log(.info, "agent.rewind", "demote: rewinding the data directory to follow \(source.node)", fields(source))
         case .initialize: log(.info, "agent.initialize", "initialising a new data directory")

@@ -33,7 +33,8 @@ extension BastionNode {
         }
         guard let status = guardStatus else { return leave("no guard answers") }
         guard status.postmasterPID == nil, status.allProcessesGone else {
-            if now.since(s.since) >= BastionNode.serverLimit { return leave("PostgreSQL has not ended within 40 s") }
+            if status.checkpointBytes != nil { s.since = now }
+            if now.since(s.since) >= BastionNode.serverLimit { return leave("the shutdown of PostgreSQL made no progress for 40 s") }
             return order(.stop(budgetMilliseconds: BastionNode.serverBudget), &s)
         }
         let endedAt = s.serverEndedAt ?? now

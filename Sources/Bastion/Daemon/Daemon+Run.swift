@@ -147,7 +147,7 @@ extension Daemon {
                 effects.log(NodeEvent(.warning, "membership.not_saved", error.message, ["detail": error.detail ?? ""]))
             }
             return status
-        case .machineStops: return await stop(.machineStops, atMost: .seconds(60), observing, serving)
+        case .machineStops: return await stop(.machineStops, atMost: .seconds(1800), observing, serving)
         case .restart(let milliseconds): return await stop(.restart(holdMilliseconds: milliseconds), observing, serving)
         }
     }

@@ -53,6 +53,7 @@ package final class PostgresServer: Sendable {
             facts = reading.withLock { $0.last } ?? PostgresFacts(dataDirectory: .present)
             facts.server = nil
             facts.startup = nil
+            facts.progress = nil
             facts.stoppedMilliseconds = nil
             facts.sqlError = "the check of PostgreSQL did not end in time"
         }

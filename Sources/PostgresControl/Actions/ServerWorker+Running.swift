@@ -145,12 +145,12 @@ extension ServerWorker {
         throw BastionError(.timeout, "could not prove that commits wait for standbys", detail: "none waited for 5 s")
     }
 
-    /// Limit: 10 min.
+    /// Limit: 12 h. An operation that waits for it fails sooner if it makes no progress.
     func checkpoint() async throws(BastionError) {
         let input = self.input
         let own = SQLSession(label: "checkpoint") { LocalConnection.parameters(input) }
         do {
-            _ = try await own.run("CHECKPOINT", within: .seconds(600))
+            _ = try await own.run("CHECKPOINT", within: .seconds(12 * 3600))
             await own.close()
         } catch {
             throw error.error("could not make a checkpoint")
