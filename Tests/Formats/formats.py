@@ -2,7 +2,8 @@
 """Fails when a stored or wire format changes while the version stays the same.
 
 The formats are the Codable declarations that ROOTS lead to. Each version has a recording of them in this directory, which is never
-rewritten. After giving the program a new version, and naming it in docs/upgrading.md, make its recording with --record.
+rewritten once it is released. After giving the program a new version, and naming it in docs/upgrading.md, make its recording with
+--record.
 """
 
 import difflib

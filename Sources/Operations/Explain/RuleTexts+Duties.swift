@@ -39,7 +39,7 @@ extension RuleTable {
         D36 Instructions carry a term, fencing token and remaining time, and are rejected if any is stale
         D37 Switchover phases run in order, and the target is promoted only once it has the shutdown checkpoint
         D38 A switchover waits no longer for the archiver than for a slow session
-        D39 Slow backends and dead subscribers delay a switchover only up to its timeouts; then it is undone
+        D39 Slow backends and dead subscribers delay a switchover only up to its timeouts; then it fails
         D40 Before the point of no return every failure restores the old primary
         D41 Other replicas follow the new primary by a reload (PostgreSQL 13+) and keep their sessions
         D42 Divergence is determined by lineage, fork point and actual end of WAL, even on the same timeline
