@@ -57,7 +57,7 @@ extension OperationRecord {
 
     /// The policy's own words for a phase that passed its deadline.
     static func saysTooLate(_ message: String) -> Bool {
-        message.contains(" in time") || message.contains("took longer than")
+        message.contains(" in time") || message.contains("took longer than") || message.contains("the checkpoint made no progress")
     }
 }
 

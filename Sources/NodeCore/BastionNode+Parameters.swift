@@ -39,8 +39,9 @@ extension BastionNode {
             // One that is not managed any more goes back to what the node itself starts with.
             let managed = record?.values[name].flatMap { PostgresParameterRules.number($0, of: name) }
             guard let wanted = managed ?? server.commandLineWanted?[name], let running = server.commandLineValues?[name] else { continue }
-            // D58: a replica keeps what its primary still runs with.
-            let least = isPrimary || !PostgresParameterRules.replicaMinimum.contains(name) ? 0 : primary[name] ?? 0
+            // D58: a replica keeps what its primary still runs with. Where that is not known, its WAL may have raised an own value.
+            let unknown: Int = managed == nil ? running : 0
+            let least = isPrimary || !PostgresParameterRules.replicaMinimum.contains(name) ? 0 : primary[name] ?? unknown
             if running != max(wanted, least) { names.insert(name) }
         }
         return names.sorted()

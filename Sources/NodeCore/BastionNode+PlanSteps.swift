@@ -160,7 +160,9 @@ extension BastionNode {
         state.dataNodes.compactMap { node in
             guard let report = fresh(node.name), let server = report.facts?.server else { return nil }
             let isPrimary = isPrimaryNode(node.name)
-            let mayLead = !isPrimary && report.isStreaming && state.primary != nil && changeChecks.objection(toPromoting: node.name) == nil
+            let mayLead =
+                !isPrimary && report.isStreaming && state.primary != nil && changeChecks.objection(toPromoting: node.name) == nil
+                && factCollector.facts(of: node).takeoverObjection == nil
             return RestartOrder.Server(
                 name: node.name, isPrimary: isPrimary, pending: pendingRestart(server, isPrimary: isPrimary),
                 pendingAsPrimary: mayLead ? pendingRestart(server, isPrimary: true) : nil)

@@ -31,6 +31,25 @@ import Testing
         #expect(change(state, replicas: [2], lost: [3: 7000])?.rule.members.map(\.node) == [Fixture.name(2)])
     }
 
+    @Test func `SE7: a replica that could not take over leaves the set, unless no other one could`() {
+        var state = Fixture.serving(mode: .quorum, members: [2, 3], required: 1)
+        var broken = Fixture.primaryReport(2, end: 500, replicas: [])
+        broken.facts?.readiness = Readiness(problems: [Readiness.Problem(message: "typo", blocksRestart: true, blocksPromotion: true)])
+        var delayed = Fixture.primaryReport(2, end: 500, replicas: [])
+        delayed.facts?.server?.applyDelay = "8h"
+        func members(with report: NodeReport) -> [NodeName]? {
+            let reports = [Fixture.name(1): Fixture.primaryReport(1, end: 500, replicas: [2, 3]), Fixture.name(2): report]
+            let command = SynchronousPolicy.change(
+                state: state, reports: reports.mapValues { TimedReport(report: $0, at: Fixture.stamp(0)) }, lostSince: [:],
+                settings: PolicySettings(), now: Fixture.stamp(0))
+            guard case .beginSyncChange(_, _, _, let rule)? = command else { return nil }
+            return rule.members.map(\.node)
+        }
+        #expect(members(with: broken) == [Fixture.name(3)] && members(with: delayed) == [Fixture.name(3)])
+        state.nodes[Fixture.name(3)]?.tags.nofailover = true
+        #expect(members(with: broken) == [Fixture.name(2)])
+    }
+
     @Test func `SE7: with nobody left the mode quorum degrades by a committed rule`() {
         let state = Fixture.serving(mode: .quorum, members: [2, 3], required: 1)
         #expect(change(state, replicas: [], lost: [2: 0, 3: 0])?.rule.required == 0)

@@ -19,7 +19,10 @@ extension NodeAgent {
             memory.runningDirective = directive.id
             memory.failures = FailureStreak()
         }
-        if c.guardStatus?.lastExit?.cause == .fenced, directive.params["pid"] != nil { memory.forcedRestart = directive.id }
+        if c.guardStatus?.lastExit?.cause == .fenced, directive.params["pid"] != nil {
+            // A stop that is forced after the shutdown checkpoint, for a frozen replica's sake, does no harm.
+            memory.forcedRestart = memory.stopped?.isCleanShutdown == true ? nil : directive.id
+        }
         if c.guardStatus?.postmasterPID == nil, let error: String = memory.failures.persistentError {
             memory.directiveResults[directive.id] = "PostgreSQL does not start: \(error)"
             memory.runningDirective = nil

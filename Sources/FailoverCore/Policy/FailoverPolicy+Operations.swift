@@ -360,7 +360,8 @@ extension FailoverPolicy {
     private mutating func undo(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         guard let from = operation.from else { return }
         let report: NodeReport? = c.fresh(from)
-        if report?.guardStatus?.lastExit?.cause == .fenced || report?.stopped?.isCleanShutdown == false { memory.wasShutdownForced = true }
+        if report?.guardStatus?.lastExit?.cause == .fenced { memory.wasShutdownForced = true }
+        if let stopped: StoppedServer = report?.stopped { memory.wasShutdownForced = !stopped.isCleanShutdown }
         if report?.guardStatus?.state == .primary, report?.facts?.server?.isInRecovery == false {
             guard memory.wasShutdownForced || operation.detail == Self.uncleanShutdown else {
                 return finish(operation, .undone, operation.detail, c, &d)

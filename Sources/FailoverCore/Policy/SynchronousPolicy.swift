@@ -18,7 +18,11 @@ package enum SynchronousPolicy {
         let mode = wantedMode(state: state, streaming: streaming)
         let possible = wantedMembers(current: current, streaming: streaming, lostSince: lostSince, primary, state, settings, now)
         // A replica that could not take over must not be the only one that has a commit.
-        let ready: [AckRule.Member] = possible.filter { reports[$0.node]?.report.facts?.readiness?.promotionObstacle == nil }
+        let ready: [AckRule.Member] = possible.filter { (member: AckRule.Member) -> Bool in
+            let report: NodeReport? = reports[member.node]?.report
+            return report?.facts?.readiness?.promotionObstacle == nil && report?.facts?.server?.applyDelay == nil
+                && state.nodes[member.node]?.tags.nofailover != true
+        }
         var members = preferred(ready.count >= state.synchronous.wanted ? ready : possible, state)
         if !state.synchronous.isSettled {
             // D17: one change at a time, unless the members that this one waits for failed meanwhile: it would never end.

@@ -83,7 +83,9 @@ actor ReadinessInspector {
     private static func problem(of failure: SQLFailure) -> Readiness.Problem? {
         let isRefused: Bool = failure.kind == .notConnected && failure.message.contains("FATAL:")
         if isRefused, let reason = StartLog.reason(in: failure.message) {
-            return Readiness.Problem(message: "a new session fails: \(reason)", blocksRestart: false, blocksPromotion: true)
+            // A replica that is merely full of readers is as good a primary as any.
+            let isFull: Bool = reason.contains("too many clients")
+            return Readiness.Problem(message: "a new session fails: \(reason)", blocksRestart: false, blocksPromotion: !isFull)
         }
         // Classes 58 and F0: a configuration file cannot be read at all. 42501: not by this user.
         guard let state = failure.state, state.hasPrefix("58") || state.hasPrefix("F0") || state == "42501" else { return nil }

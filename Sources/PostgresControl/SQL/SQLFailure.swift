@@ -24,7 +24,8 @@ struct SQLFailure: Error, Sendable {
 extension SQLFailure {
     /// - Parameter text: libpq's message with `PQERRORS_VERBOSE`, from which the SQLSTATE and the source location are removed.
     init(connectionError text: String) {
-        let last: Substring? = text.split(separator: "\n").last { !$0.hasPrefix("LOCATION:") }
+        let lines: [Substring] = text.split(separator: "\n")
+        let last: Substring? = lines.last { $0.contains("FATAL:") } ?? lines.last { !$0.hasPrefix("LOCATION:") }
         self.init(kind: .notConnected, message: last.map { String($0).trimmedLine } ?? "the connection was lost")
         // `FATAL:  3D000: database "app" does not exist`
         let words: [Substring] = text.split(separator: ":  ").dropFirst().map { $0.prefix(6) }
