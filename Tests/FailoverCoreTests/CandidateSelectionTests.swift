@@ -61,7 +61,7 @@ import Testing
         let found = CandidateSelection(q)
         #expect(found.candidates.map(\.node.name) == [name("c"), name("b")])
         #expect(found.notChosen(besides: try #require(found.candidates.first)).map(\.reason).contains("SE6: not ready: syntax error"))
-        q.pledges[name("c")]?.position = at(try #require(q.pledges[name("c")]).position.timeline.rawValue, 800)
+        q.pledges[name("c")]?.position = at(2, 800)
         #expect(CandidateSelection(q).candidates.map(\.node.name) == [name("b")])
     }
 
