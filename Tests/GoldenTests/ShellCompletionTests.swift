@@ -32,7 +32,7 @@ import Testing
         Case(typed: "pgbastion help exit", completed: "pgbastion help exit-codes"),
         Case(typed: "pgbastion status --config only", completed: "pgbastion status --config only.yaml"),
         Case(
-            typed: "pgbastion switchover --override replica.c",
+            typed: "pgbastion switchover --override replica.cau",
             completed: "pgbastion switchover --override replica.caught_up"),
     ]
 
