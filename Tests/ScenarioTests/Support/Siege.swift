@@ -67,7 +67,7 @@ final class Siege: CustomStringConvertible {
         Int(try value("proxy_connections_total", in: page, having: "port_type=\"primary\""))
     }
 
-    private static func value(_ name: String, in page: String, having label: String = "") throws -> Double {
+    static func value(_ name: String, in page: String, having label: String = "") throws -> Double {
         let line = page.split(separator: "\n").first { $0.hasPrefix("pgbastion_\(name)") && $0.contains(label) }
         guard let value = line?.split(separator: " ").last.flatMap({ Double($0) }) else {
             throw ScenarioFailure("the metrics page has no \(name): \(page.prefix(300))")
