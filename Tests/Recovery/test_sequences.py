@@ -48,7 +48,9 @@ def apply_faults(lab, sequence, snapshots):
 def has_interrupted_rewind(node):
     """pg_rewind changes the data directory in place, so a source that dies meanwhile leaves it unusable until it is cloned."""
     marker = node.run("cat /var/lib/pgbastion/postgresql/job.json", check=False)
-    return '"isComplete":false' in marker and "rewinding the data directory" in node.journal("--unit=pgbastion")
+    if '"isComplete":false' not in marker:
+        return False
+    return '"kind":"rewind"' in marker or "the last rewind did not finish" in node.journal("--unit=pgbastion")
 
 
 def run_sequence(seed, lab):
