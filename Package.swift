@@ -28,6 +28,7 @@ let package = Package(
         .executable(name: "pgbastion", targets: ["pgbastion"]),
         .executable(name: "pgbastion-raftstep", targets: ["RaftStep"]),
         .executable(name: "pgbastion-lin-kv", targets: ["LinKV"]),
+        .executable(name: "pgbastion-simulate", targets: ["Simulate"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.0"),
@@ -139,8 +140,9 @@ let package = Package(
         .executableTarget(name: "LinKV", dependencies: ["RaftCore", "RaftIO", "ClusterModel"], swiftSettings: strict),
         // Test support
         .target(
-            name: "SimulationKit", dependencies: ["ClusterModel", "RaftCore", "FailoverCore", "NodeCore"],
+            name: "SimulationKit", dependencies: ["ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "DataCore"],
             path: "Tests/Support/SimulationKit", swiftSettings: pure),
+        .executableTarget(name: "Simulate", dependencies: ["SimulationKit"], path: "Tests/Support/Simulate", swiftSettings: strict),
         .target(
             name: "PostgresTestKit", dependencies: ["ClusterModel", "CLibPQ", "CLinux"],
             path: "Tests/Support/PostgresTestKit", swiftSettings: strict),
