@@ -121,7 +121,7 @@ let package = Package(
         // L1
         .target(name: "FailoverCore", dependencies: ["ClusterModel", "Digests"], swiftSettings: pure),
         .target(name: "NodeCore", dependencies: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"], swiftSettings: pure),
-        .target(name: "DataCore", swiftSettings: pure),
+        .target(name: "DataCore", dependencies: ["ClusterModel"], swiftSettings: pure),
         // L0
         .target(name: "Digests", dependencies: ["COpenSSL"], swiftSettings: pure),
         .target(name: "ClusterModel", dependencies: ["Digests"], swiftSettings: pure),
@@ -160,7 +160,7 @@ let package = Package(
         .testTarget(
             name: "NodeCoreTests", dependencies: ["NodeCore", "FailoverCore", "RaftCore", "ClusterModel"],
             swiftSettings: quick),
-        .testTarget(name: "DataCoreTests", dependencies: ["DataCore", "RaftCore"], swiftSettings: quick),
+        .testTarget(name: "DataCoreTests", dependencies: ["DataCore", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(
             name: "RaftIOTests", dependencies: ["RaftIO", "RaftCore", "ClusterModel", "CLinux", "LinKV", "Waiting"],
             swiftSettings: quick),

@@ -18,7 +18,7 @@ enum LayerTable {
         "FailoverCore": Layer(level: 1, modules: ["ClusterModel", "Digests"]),
         "NodeCore": Layer(level: 1, modules: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"]),
         // Decision 0049: what may be deleted, and what survives a clone.
-        "DataCore": Layer(level: 1, modules: []),
+        "DataCore": Layer(level: 1, modules: ["ClusterModel"]),
         // Decision 0033: what this program was built from.
         "Operations": Layer(level: 2, modules: ["ClusterModel", "CEmbedded"]),
         "Runbooks": Layer(level: 2, modules: ["ClusterModel", "Operations", "Digests"]),

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 /// AG26: this server's copies of the primary's logical slots. It reads both servers, and executes a `LogicalSlotPlan`.
 actor LogicalSlotCopies {
@@ -157,10 +158,10 @@ actor LogicalSlotCopies {
     /// because its WAL would go with it; a failover slot never stays, because it would stop PostgreSQL's slot synchronization.
     func deleteSlotsAfterDemotion(keepsCopies: Bool, version: PostgresVersion) async throws(BastionError) {
         guard let control = await reader.controlData(), !control.file.wasStandby else { return }
-        let oldest: UInt64 = control.file.redoLSN.rawValue / control.segmentBytes
         for (name, file) in try SlotFile.all(in: input.dataDirectory) {
             guard let file, file.isLogical else { continue }
-            let isBehind: Bool = file.restart.rawValue / control.segmentBytes < oldest
+            let isBehind: Bool = LogicalSlotPlan.keepsSlotAfterDemotion(
+                restart: file.restart, redo: control.file.redoLSN, segmentBytes: control.segmentBytes)
             if keepsCopies, isBehind, !(version.syncsSlots && file.isFailover) {
                 try updateLedger { $0.isReady[name] = true }
             } else {

@@ -1,7 +1,7 @@
 import ClusterModel
 import Testing
 
-@testable import PostgresControl
+@testable import DataCore
 
 /// AG26: the decisions about a replica's copies of logical slots.
 @Suite struct LogicalSlotPlanTests {
@@ -18,6 +18,28 @@ import Testing
     private func plan(_ input: LogicalSlotPlan.Input, ledger: String = "") -> LogicalSlotPlan {
         var coverage: SlotCoverage = SlotCoverage()
         return LogicalSlotPlan(input, ledger: SlotLedger(text: ledger), coverage: &coverage)
+    }
+
+    @Test func `a copy is ready once the primary has kept for it what it needs`() {
+        func slot(_ xmin: UInt32) -> SlotRow {
+            var row = SlotRow("cdc")
+            row.catalogXmin = xmin
+            return row
+        }
+        var coverage = SlotCoverage()
+        func isCovered(_ own: UInt32, of wanted: UInt32, held: UInt32?) -> Bool {
+            coverage.isCovered(slot(own), of: slot(wanted), held: held)
+        }
+        coverage.look(at: "node1 00000002")
+        #expect(!isCovered(100, of: 100, held: nil), "the replica's feedback has not come yet")
+        #expect(isCovered(100, of: 100, held: 100))
+        coverage.look(at: "node2 00000003")
+        #expect(!isCovered(100, of: 120, held: 90), "rows up to 120 may be gone since before the feedback")
+        #expect(!isCovered(110, of: 150, held: 100))
+        #expect(isCovered(120, of: 150, held: 110), "from there on everything was kept")
+        #expect(!isCovered(120, of: 150, held: 130), "another copy's feedback does not count for this one")
+        #expect(isCovered(UInt32.max, of: UInt32.max - 1, held: UInt32.max - 1))
+        #expect(SlotCoverage.precedes(UInt32.max, 3), "ids begin anew")
     }
 
     @Test func `a covered copy is ready before it is advanced, and stops at the replayed position (AG26)`() {

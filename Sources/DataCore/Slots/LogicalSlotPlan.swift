@@ -1,27 +1,35 @@
 import ClusterModel
 
 /// AG26: what a replica does with its copies of the primary's logical slots, decided from the rows of both servers.
-struct LogicalSlotPlan: Sendable {
-    enum Action: Sendable, Hashable {
+package struct LogicalSlotPlan: Sendable {
+    package enum Action: Sendable, Hashable {
         case drop(String)
         case advance(SlotRow, to: LSN)
     }
 
-    struct Input: Sendable {
-        var primary: [SlotRow]
-        var replica: [SlotRow]
-        var replayed: LSN
+    package struct Input: Sendable {
+        package var primary: [SlotRow]
+        package var replica: [SlotRow]
+        package var replayed: LSN
         /// The `catalog_xmin` that the replica's feedback holds on the primary.
-        var heldCatalogXmin: UInt32?
+        package var heldCatalogXmin: UInt32?
         /// PostgreSQL 16 and later: a logical slot may belong to a consumer that reads from this replica.
-        var decodesOnReplicas: Bool
+        package var decodesOnReplicas: Bool
         /// `sync_replication_slots` is on; otherwise failover slots are copied as files too.
-        var synchronizesFailoverSlots: Bool = true
+        package var synchronizesFailoverSlots: Bool = true
         /// Those of `uncopied` whose WAL is on the replica.
-        var slotsWithWAL: Set<String> = []
+        package var slotsWithWAL: Set<String> = []
+
+        package init(primary: [SlotRow], replica: [SlotRow], replayed: LSN, heldCatalogXmin: UInt32?, decodesOnReplicas: Bool) {
+            self.primary = primary
+            self.replica = replica
+            self.replayed = replayed
+            self.heldCatalogXmin = heldCatalogXmin
+            self.decodesOnReplicas = decodesOnReplicas
+        }
 
         /// The primary's slots that may have to be copied as files.
-        var uncopied: [SlotRow] {
+        package var uncopied: [SlotRow] {
             primary.filter { slot in
                 slot.isCarried && !isLeftToPostgres(slot) && !replica.contains { $0.isUsableCopy(of: slot) }
             }
@@ -32,13 +40,13 @@ struct LogicalSlotPlan: Sendable {
         }
     }
 
-    private(set) var actions: [Action] = []
+    package private(set) var actions: [Action] = []
     /// Readiness does not depend on the actions: a copy that fails to advance only repeats more changes.
-    private(set) var copies: [SlotCopy] = []
+    package private(set) var copies: [SlotCopy] = []
     /// To be stored before the actions run.
-    private(set) var ledger: SlotLedger
+    package private(set) var ledger: SlotLedger
 
-    init(_ input: Input, ledger previous: SlotLedger, coverage: inout SlotCoverage) {
+    package init(_ input: Input, ledger previous: SlotLedger, coverage: inout SlotCoverage) {
         ledger = SlotLedger(isReady: previous.isReady.filter { entry in input.replica.contains { $0.name == entry.key } })
         for slot in input.primary where slot.isCarried {
             let copy: SlotCopy = plan(slot, input: input, coverage: &coverage)
@@ -48,6 +56,11 @@ struct LogicalSlotPlan: Sendable {
             guard !input.primary.contains(where: { $0.name == own.name }) else { continue }
             if !input.decodesOnReplicas || ledger.isReady[own.name] != nil { drop(own.name) }
         }
+    }
+
+    /// Whether a former primary keeps a slot as its copy. It does if the consumer is behind, because the WAL would go with the slot.
+    package static func keepsSlotAfterDemotion(restart: LSN, redo: LSN, segmentBytes: UInt64) -> Bool {
+        restart.rawValue / segmentBytes < redo.rawValue / segmentBytes
     }
 
     private mutating func plan(_ slot: SlotRow, input: Input, coverage: inout SlotCoverage) -> SlotCopy {
