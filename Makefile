@@ -241,8 +241,11 @@ docs:
 	.build/debug/pgbastion completions zsh > completions/_pgbastion
 	.build/debug/pgbastion completions fish > completions/pgbastion.fish
 
-simulate: build
-	PGBASTION_SEEDS=$(SEEDS) $(if $(SEED),PGBASTION_SEED=$(SEED)) $(SWIFT) test --skip-build --filter SimulationTests
+# Only the core is compiled. With the static standard library the simulator takes a third less time.
+simulate: PACKAGES = $(BUILD_PACKAGES)
+simulate: setup
+	$(COMPILE) -c release --scratch-path .build/simulate --static-swift-stdlib --product pgbastion-simulate
+	$(if $(SEED),.build/simulate/release/pgbastion-simulate $(SEED),Tests/simulate.sh .build/simulate/release/pgbastion-simulate $(SEEDS))
 
 fuzz: build
 	PGBASTION_FUZZ_ROUNDS=$(FUZZ_ROUNDS) $(SWIFT) test --skip-build --filter Fuzz

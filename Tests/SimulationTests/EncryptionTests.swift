@@ -5,16 +5,6 @@ import Testing
 
 /// AG24: streams begin anew when the cluster decides to encrypt them, and when somebody turns TLS off.
 @Suite struct EncryptionTests {
-    @Test(arguments: 0..<6)
-    func `whatever fails meanwhile, no promise is broken and every cluster becomes whole again`(part: Int) {
-        for seed in 1...60 where seed % 6 == part {
-            var plan = SimPlan.swarm(UInt64(seed))
-            plan.encrypts = true
-            let outcome = SimRun.run(plan)
-            #expect(outcome.failure == nil, "seed \(seed)")
-        }
-    }
-
     @Test func `a quiet cluster gets there and back, and keeps its primary`() {
         var plan = SimPlan.calm(1)
         plan.encrypts = true

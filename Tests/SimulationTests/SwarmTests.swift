@@ -1,29 +1,28 @@
 import FailoverCore
-import FoundationEssentials
 import SimulationKit
 import Testing
 
-/// Whole clusters under random faults. `PGBASTION_SEEDS=5000` runs more, `PGBASTION_SEED=1499` replays one with its story.
+/// Whole clusters with random features under random faults. `make simulate` runs more seeds, or replays one with its story.
 @Suite struct SwarmTests {
-    private static let parts = 10
+    private static let seeds: UInt64 = 500
 
-    private static func number(_ variable: String) -> UInt64? { ProcessInfo.processInfo.environment[variable].flatMap { UInt64($0) } }
-    private static var seeds: UInt64 { number("PGBASTION_SEEDS") ?? 200 }
+    /// The seeds must reach each of these, or the checks of that feature prove nothing.
+    private static let situations: Set<String> = [
+        "witness", "strict", "tags", "encryption", "mixed levels", "feature level raised", "consumer", "slot survived", "slot lost",
+        "consumer beyond fork", "no room for a clone", "data deleted to fit", "volume reverted", "long recovery", "hook refused",
+        "scheduled operation done",
+    ]
 
-    @Test(arguments: 0..<SwarmTests.parts)
-    func `no seed breaks a promise, and every cluster becomes whole again`(part: Int) {
-        if let seed = Self.number("PGBASTION_SEED") {
-            guard part == 0 else { return }
-            let outcome = SimRun.swarm(seed, isTold: true)
-            Issue.record("story of seed \(seed):\n\(outcome.story.joined(separator: "\n"))\n\(outcome.failure ?? "no failure")")
-            return
+    @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {
+        var reached: Set<String> = []
+        await withTaskGroup(of: (UInt64, SimRun.Outcome).self) { group in
+            for seed in 1...Self.seeds { group.addTask { (seed, SimRun.swarm(seed)) } }
+            for await (seed, outcome) in group {
+                #expect(outcome.failure == nil, "replay with `make simulate SEED=\(seed)`")
+                reached.formUnion(outcome.marks)
+            }
         }
-        for seed in 1...Self.seeds where Int(seed % UInt64(Self.parts)) == part {
-            let outcome = SimRun.swarm(seed)
-            guard let failure = outcome.failure else { continue }
-            let story = SimRun.swarm(seed, isTold: true).story.suffix(60).joined(separator: "\n")
-            Issue.record("seed \(seed): \(failure)\nreplay with PGBASTION_SEED=\(seed)\n\(story)")
-        }
+        #expect(Self.situations.subtracting(reached).isEmpty)
     }
 
     @Test func `one seed gives one run, bit for bit`() {
@@ -65,7 +64,7 @@ import Testing
             (3180, "SE3: a failed stop of the receiver left settings that nobody wrote again"),
         ] as [(UInt64, String)])
     func `a seed that once failed stays green`(seed: UInt64, was: String) {
-        let outcome = SimRun.run(.swarm(seed, faultTime: seconds(18)))
+        let outcome = SimRun.run(.basic(seed, faultTime: seconds(18)))
         #expect(outcome.failure == nil, "\(was)")
     }
 }

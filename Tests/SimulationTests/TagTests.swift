@@ -1,35 +1,10 @@
 import ClusterModel
 import FailoverCore
-import FoundationEssentials
 import SimulationKit
 import Testing
 
 /// Nodes that differ: some may not take over, some follow another replica, and commits do not wait for all of them.
 @Suite struct TagTests {
-    private static let parts = 8
-    private static var seeds: Int { ProcessInfo.processInfo.environment["PGBASTION_SEEDS"].flatMap { Int($0) } ?? 500 }
-
-    /// `PGBASTION_TAG_SEED=n` tells the story of one.
-    @Test(arguments: 0..<TagTests.parts)
-    func `whatever fails meanwhile, no promise is broken and every cluster becomes whole again`(part: Int) {
-        if let seed = ProcessInfo.processInfo.environment["PGBASTION_TAG_SEED"].flatMap({ UInt64($0) }) {
-            guard part == 0 else { return }
-            let outcome = SimRun.run(plan(seed), isTold: true)
-            Issue.record("story of seed \(seed):\n\(outcome.story.joined(separator: "\n"))\n\(outcome.failure ?? "no failure")")
-            return
-        }
-        for seed in 1...max(1, Self.seeds / 5) where seed % Self.parts == part {
-            let outcome = SimRun.run(plan(UInt64(seed)))
-            #expect(outcome.failure == nil, "replay with PGBASTION_TAG_SEED=\(seed)")
-        }
-    }
-
-    private func plan(_ seed: UInt64) -> SimPlan {
-        var plan = SimPlan.swarm(seed)
-        plan.drawTags()
-        return plan
-    }
-
     @Test(arguments: [1, 2, 3] as [UInt64])
     func `the node that may takes over from a lost primary, and the replica behind it follows (AG25, SE5)`(seed: UInt64) throws {
         var plan = SimPlan(seed: seed, nodes: 4)

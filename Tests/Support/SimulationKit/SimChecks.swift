@@ -19,6 +19,7 @@ package final class SimChecks {
     package let timelines = TimelineChecker()
     package let parts = PartChecker()
     package let proxies = ProxyChecker()
+    private let features = FeatureChecker()
     /// The state of the highest index that anybody applied.
     package private(set) var newestState = ClusterState()
     private var newestIndex = LogIndex.zero
@@ -47,6 +48,7 @@ package final class SimChecks {
             newestState = node.state
             timelines.applied(newestState, sim)
             parts.applied(newestState, sim)
+            features.applied(newestState, sim)
             sim.restore?.observed(newestState)
         }
     }
@@ -90,17 +92,27 @@ package final class WriterChecker {
 package final class CommitChecker {
     /// Rows acknowledged under protection, with when and where.
     private var protected: [UInt64: (at: Int64, on: NodeName)] = [:]
-    package private(set) var acknowledgedCount = 0
+    private var acknowledgedRows: Set<UInt64> = []
+    package var acknowledgedCount: Int { acknowledgedRows.count }
     package var protectedCount: Int { protected.count }
 
     func acknowledged(_ row: UInt64, on machine: SimMachine, _ sim: Simulation) {
-        acknowledgedCount += 1
+        acknowledgedRows.insert(row)
         let synchronous = sim.checks.newestState.synchronous
-        guard synchronous.mode != .off, !synchronous.degraded, let server = machine.postgres.server else { return }
+        guard let server = machine.postgres.server else { return }
+        let isCurrent = server.token == sim.checks.newestState.primary?.token
+        if synchronous.mode == .strict, synchronous.isSettled, isCurrent, server.names.required == 0 {
+            sim.violate("D20", "\(machine.name) acknowledged row \(row) without a replica in strict mode")
+        }
+        guard synchronous.mode != .off, !synchronous.degraded else { return }
         // A server that should be gone (AS1 broken) and never waited for standbys promised nothing.
-        guard server.token == sim.checks.newestState.primary?.token || server.names.required > 0 else { return }
+        guard isCurrent || server.names.required > 0 else { return }
         protected[row] = (sim.now, machine.name)
     }
+
+    func wasAcknowledged(_ row: UInt64) -> Bool { acknowledgedRows.contains(row) }
+
+    func giveUp(rows: [UInt64]) { for row in rows { protected[row] = nil } }
 
     /// An operator accepted this node's data as what counts: what it lacks is given up.
     func accepted(_ files: SimFiles) {

@@ -13,6 +13,8 @@ package final class SimDaemon {
     package private(set) var stepCount = 0
     /// Every program of the operator that was to run, over all lives.
     package private(set) var hooks: [HookCall] = []
+    /// The tokens for which `before_promotion` has succeeded.
+    private var grantedTokens: Set<FencingToken> = []
     private var replies: [UInt64: (Result<ClusterReply, BastionError>) -> Void] = [:]
     private var nextRequest: UInt64 = 0
     private var observeInterval = seconds(1)
@@ -47,10 +49,11 @@ package final class SimDaemon {
     private func begin() {
         process.begin()
         isStopping = false
-        let identity = NodeIdentity(
+        var identity = NodeIdentity(
             name: machine.name, memberID: machine.memberID, daemon: DaemonIncarnation(rawValue: sim.random.wide()),
-            host: machine.name.rawValue, raftPort: 7400, postgresPort: 5432, kind: .data, clusterName: "simulated",
+            host: machine.name.rawValue, raftPort: 7400, postgresPort: 5432, kind: machine.kind, clusterName: "simulated",
             clusterID: machine.isBootstrap ? machine.cluster : nil, mayInitialise: machine.isBootstrap, version: "1")
+        identity.programLevel = machine.programLevel
         do {
             node = try BastionNode(
                 identity: identity, durable: machine.disk.durable, settings: sim.plan.settings(of: machine.index),
@@ -67,8 +70,10 @@ package final class SimDaemon {
         (observeInterval, workerBusyUntil, progress) = (seconds(1), 0, nil)
         (alarm, isWatching) = (nil, false)
         sim.after(sim.random.time(0...50), on: process) { [self] in feed(.tick) }
-        connectGuard()
-        observe()
+        if machine.kind == .data {
+            connectGuard()
+            observe()
+        }
         if sim.plan.settings.virtualAddress != nil { machine.address.daemonStarted() }
     }
 
@@ -96,8 +101,12 @@ package final class SimDaemon {
     private func run(_ hook: HookCall) {
         hooks.append(hook)
         guard let token = hook.token else { return }
-        let refusal = sim.plan.refusing.contains(machine.index) ? "the program refuses" : nil
-        sim.after(sim.random.time(50...300), on: process) { [self] in feed(.hookAnswered(token, refusal: refusal)) }
+        let refuses =
+            sim.plan.refusing.contains(machine.index) || (sim.faults?.isActive == true && sim.random.chance(sim.plan.hookRefusalRate))
+        sim.after(sim.random.time(sim.plan.hookTime), on: process) { [self] in
+            if refuses { sim.mark("hook refused") } else { grantedTokens.insert(token) }
+            feed(.hookAnswered(token, refusal: refuses ? "the program refuses" : nil))
+        }
     }
 
     // MARK: Inputs
@@ -118,7 +127,7 @@ package final class SimDaemon {
     }
 
     func feed(_ input: NodeInput) {
-        let wallTime = 1_700_000_000_000 + sim.now / 1_000_000 + machine.wallClockStep
+        let wallTime = sim.wallTime + machine.wallClockStep
         guard process.isAlive, let effects = node?.step(input, now: machine.stamp, wallTime: wallTime) else { return }
         stepCount += 1
         sim.note(UInt64(machine.index) << 32 | UInt64(effects.count))
@@ -191,7 +200,13 @@ package final class SimDaemon {
         case .adopt(let role):
             guard let pid = machine.postgres.stranger?.pid else { return }
             order(.adopt(AdoptionRequest(role: role, pid: pid, program: "postgres", dataDirectory: "data", port: 5432)))
-        case .orderGuard(let order): self.order(order)
+        case .orderGuard(let order):
+            if case .promote(let token) = order, sim.plan.settings.policy.asksBeforePromotion, !grantedTokens.contains(token),
+                look({ $0.state.operation?.kind }) != .bootstrap
+            {
+                sim.violate("SE10", "\(machine.name) promotes without the consent of its hook")
+            }
+            self.order(order)
         case .persistPledge(let ballot):
             let delay = machine.disk.finish(now: sim.now, duration: sim.random.time(sim.plan.fsync)) - sim.now
             sim.after(delay, on: process) { [self] in
@@ -201,10 +216,11 @@ package final class SimDaemon {
         case .observeEvery(let interval):
             let hurries = interval.inNanoseconds < observeInterval
             observeInterval = interval.inNanoseconds
-            if hurries { observe() }
+            if hurries, machine.kind == .data { observe() }
         case .peers(let peers):
-            guard sim.plan.encrypts else { return }
-            sim.after(0, on: process) { [self] in feed(.peersProven(Set(peers.map(\.memberID)))) }
+            guard sim.plan.encrypts, machine.programLevel >= FeatureLevel.proof else { return }
+            let proven = peers.map(\.memberID).filter { sim.machine($0)?.programLevel ?? 0 >= FeatureLevel.proof }
+            sim.after(0, on: process) { [self] in feed(.peersProven(Set(proven))) }
         case .encodeState(let state, let index):
             sim.after(sim.random.time(1...50), on: process) { [self] in
                 do { feed(.stateEncoded(index: index, try StateCodec.encode(state))) } catch { feed(.stateEncoded(index: index, nil)) }

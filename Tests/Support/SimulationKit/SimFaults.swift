@@ -5,12 +5,14 @@ import FailoverCore
 package final class SimFaults {
     private unowned let sim: Simulation
     private var random: SimRandom
-    private var isActive = false
+    private let features: SimFeatureFaults
+    private(set) var isActive = false
     package private(set) var count = 0
 
     init(_ sim: Simulation) {
         self.sim = sim
         random = SimRandom(seed: sim.plan.seed ^ 0xFA17)
+        features = SimFeatureFaults(sim)
     }
 
     package func begin() {
@@ -42,6 +44,7 @@ package final class SimFaults {
             machine.daemon.start(after: milliseconds(100))
         }
         sim.checks.writers.woke(sim)
+        features.heal()
         resumeAutomation(rounds: 10)
     }
 
@@ -135,13 +138,13 @@ package final class SimFaults {
             let node = machine.name
             if random.chance(0.5) { sim.after(random.time(500...4000)) { [self] in sim.operators?.ask(.releaseHold(node: node)) } }
         case .tag:
-            var set = SimPlan.drawnTags(&random, nodes: sim.machines.count, mayBeBarred: true)
+            var set = SimPlan.drawnTags(&random, nodes: sim.machines.count - sim.plan.witnesses, mayBeBarred: true)
             let removed = NodeTag.allCases.filter { _ in random.chance(0.3) }
             for tag in removed { set.set(tag, to: nil) }
             sim.operators?.ask(.tag(node: machine.name, set: set, removed: removed))
         case .cancel:
             if let operation = sim.leaderState?.operation { sim.operators?.ask(.cancelOperation(id: operation.id)) }
-        default: break
+        default: features.inject(fault, machine)
         }
     }
 

@@ -7,6 +7,8 @@ struct SimRecord: Hashable {
     var end: UInt64
     /// The client's row; nil for PostgreSQL's own records.
     var row: UInt64?
+    /// Of a vacuum: it removed the catalog rows of older transactions.
+    var vacuumHorizon: UInt32 = 0
 }
 
 /// A data directory, and what the adapter keeps beside it.
@@ -29,7 +31,11 @@ struct SimFiles {
     /// A rewind was interrupted: the contents are of no use.
     var isTorn = false
     /// Logical slots; read when the server starts.
-    var slots: Set<String> = []
+    var slots: [String: SimSlot] = [:]
+    /// The `catalog_xmin` of physical slots, from their replicas' feedback.
+    var heldCatalogXmin: [String: UInt32] = [:]
+    /// A crash recovery was begun and did not finish.
+    var needsRecovery = false
     // Beside the directory.
     var marker: String?
     var dataID: DataID?

@@ -7,6 +7,9 @@ import RaftCore
 package final class SimMachine {
     package let index: Int
     package let name: NodeName
+    package let kind: NodeKind
+    /// The feature level of the program that its daemon starts from.
+    var programLevel: UInt32
     unowned let sim: Simulation
     /// Of its Raft directory, or the one that it is to be added to.
     private(set) var cluster: ClusterID
@@ -32,6 +35,8 @@ package final class SimMachine {
         self.index = index
         self.sim = sim
         self.cluster = cluster
+        kind = (sim.plan.nodes - sim.plan.witnesses..<sim.plan.nodes).contains(index) ? .witness : .data
+        programLevel = sim.plan.programLevels.indices.contains(index) ? sim.plan.programLevels[index] : FeatureLevel.supported
         guard let name = NodeName(name ?? "node\(index + 1)") else { fatalError("the name of node \(index + 1) is not valid") }
         self.name = name
         memberID = MemberID(rawValue: sim.random.wide())

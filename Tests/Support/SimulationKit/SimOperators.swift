@@ -30,8 +30,13 @@ package final class SimOperators {
     }
 
     private func add(_ machine: SimMachine, _ leader: SimMachine) {
+        // RA20: the handshake refuses an older program.
+        if machine.programLevel < leader.daemon.look({ $0.state.featureLevel }) ?? 0 {
+            machine.programLevel = FeatureLevel.supported
+            return machine.daemon.kill()
+        }
         let peer = PeerIdentity(
-            name: machine.name, memberID: machine.memberID, clusterID: nil, kind: .data, postgresPort: 5432, version: "1")
+            name: machine.name, memberID: machine.memberID, clusterID: nil, kind: machine.kind, postgresPort: 5432, version: "1")
         leader.daemon.request(
             .addPeer(name: machine.name, host: machine.name.rawValue, port: 7400, learnerOnly: false), peer: peer
         ) { _ in }

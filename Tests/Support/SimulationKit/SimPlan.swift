@@ -9,11 +9,18 @@ package struct SimPlan: Sendable {
         case crash, crashAll, suspend, partition, oneWay, isolatePrimary, isolateLeader, mutePrimary, stallDisk, unkillable
         case failover, switchover, pause, transfer, removeNode, stopDaemon, reinitialize
         case drain, fence, restartServer, takeHold, cancel
-        /// Drawn by `drawTags` only.
-        case tag
+        case tag, reseed, revertData, compactLog, bulkLoad, pauseConsumer, schedule, breakReadiness, upgrade, finalizeUpgrade
 
         /// Drawn apart from the others, so that the seeds of named regressions stay what they were.
         static let orders: [Fault] = [.drain, .fence, .restartServer, .takeHold, .cancel]
+        /// Drawn with their features, by `swarm`.
+        static let ofFeatures: [Fault] = Array(allCases.drop { $0 != .tag })
+    }
+
+    package struct Disk: Sendable {
+        /// Its size, in copies of the data.
+        var copies: Double
+        var isMountPoint: Bool
     }
 
     package var seed: UInt64
@@ -44,6 +51,18 @@ package struct SimPlan: Sendable {
     package var settings = NodeSettings()
     /// Machines whose `before_promotion` refuses, by index.
     package var refusing: Set<Int> = []
+    package var hookRefusalRate = 0.0
+    package var hookTime: ClosedRange<Double> = 50...300
+    /// So many of the last machines are witnesses.
+    package var witnesses = 0
+    /// The feature level of each machine's program at first; empty: the present one.
+    package var programLevels: [UInt32] = []
+    /// Empty: disks never fill, and a clone is not planned.
+    package var disks: [Disk] = []
+    /// A subscription reads a logical slot.
+    package var hasConsumer = false
+    /// Between the moment the cluster is complete and the first fault.
+    package var warmUpTime: Int64 = 0
     package var faults: [Fault] = []
     /// Between two faults, in milliseconds.
     package var faultInterval: ClosedRange<Double> = 500...4000
@@ -55,15 +74,16 @@ package struct SimPlan: Sendable {
         self.nodes = nodes
     }
 
-    /// Each seed draws a random subset of faults and rates.
+    /// Each seed draws a random subset of faults and rates, for a cluster with default settings.
     ///
     /// - Parameter faultTime: nil: the usual time.
-    package static func swarm(_ seed: UInt64, faultTime: Int64? = nil) -> SimPlan {
+    package static func basic(_ seed: UInt64, faultTime: Int64? = nil) -> SimPlan {
         var random = SimRandom(seed: seed &* 0x9E37_79B9 &+ 17)
         var plan = SimPlan(seed: seed)
         plan.nodes = [3, 3, 3, 3, 3, 3, 5, 5, 2, 1][random.int(0...9)]
         plan.usesCodec = seed % 50 == 0
-        plan.faults = Fault.allCases.filter { !Fault.orders.contains($0) && $0 != .tag }.filter { _ in random.chance(0.35) }
+        plan.faults = Fault.allCases.filter { !Fault.orders.contains($0) && !Fault.ofFeatures.contains($0) }
+            .filter { _ in random.chance(0.35) }
         if plan.nodes < 3 { plan.faults.removeAll { $0 == .removeNode } }
         if random.chance(0.5) { plan.weather.loss = random.real(0...0.15) }
         if random.chance(0.3) { plan.weather.delay = 0.2...random.real(2...20) }
@@ -92,13 +112,6 @@ package struct SimPlan: Sendable {
     /// Every machine may have the virtual address (VI1).
     package mutating func follows(_ rule: VirtualAddressRule) {
         settings.virtualAddress = VirtualAddressSettings(address: "10.0.0.100/24", interface: "eth0", follows: rule)
-    }
-
-    /// Nodes that differ, and with every second seed operators who change what they are. One at least may always take over.
-    package mutating func drawTags() {
-        var random = SimRandom(seed: seed &* 0xC2B2_AE35 &+ 41)
-        tags = (0..<nodes).map { SimPlan.drawnTags(&random, nodes: nodes, mayBeBarred: $0 > 1) }
-        if seed % 2 == 0 { faults += [.tag, .tag] }
     }
 
     static func drawnTags(_ random: inout SimRandom, nodes: Int, mayBeBarred: Bool) -> NodeTagValues {

@@ -25,6 +25,10 @@ extension SimPostgres {
         switch action {
         case .clone, .rewind:
             guard server == nil else { return }
+            if case .clone(let endpoint, _, let keepOld) = action {
+                cloneRefusal = volume?.beginClone(keepOldSeconds: keepOld, sourceAnswers: source(endpoint) != nil)
+                guard cloneRefusal == nil else { return }
+            }
             files.dataID = DataID(rawValue: sim.random.wide())
             if case .rewind = action {
                 files.marker = "rewind"
@@ -50,7 +54,7 @@ extension SimPostgres {
         case .recover: return failed("simulated machines have no backups")
         case .prepareStandby(let settings):
             guard server == nil, files.isPresent else { return failed("the server runs") }
-            if settings.upstream != nil, !files.wasStandby { files.slots = [] }
+            if settings.upstream != nil, !files.wasStandby { logicalSlots.deleteSlotsAfterDemotion(keepsCopies: settings.carriesSlots == true) }
             files.settings = settings
             files.hasStandbySignal = true
         case .prepareInPlaceStart(let settings):
@@ -60,17 +64,20 @@ extension SimPostgres {
         case .applySettings(let settings), .proveSynchronousWait(let settings):
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             takeSettings(settings)
-        case .carrySlots(let endpoint, _):
-            guard let server, server.acceptsSessions, let source = source(endpoint) else { return failed("a server does not answer") }
-            return .carried(source.files.slots.sorted().map { SlotCopy($0, files.slots.contains($0) ? .ready : .copyable) })
+        case .carrySlots(let endpoint, let feedbackSlot):
+            guard let server, server.acceptsSessions, let source = source(endpoint), source.server?.phase == .primary else {
+                return failed("a server does not answer")
+            }
+            return .carried(logicalSlots.synchronize(with: source, feedbackSlot: feedbackSlot, replayed: server.replayed))
         case .copySlots(let endpoint, let names):
             guard server == nil, let source = source(endpoint) else { return failed("the server runs") }
-            files.slots.formUnion(source.files.slots.intersection(names))
+            logicalSlots.copy(names, from: source)
         case .ensureSlots(let keep, let drop):
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             files.memberSlots = files.memberSlots.subtracting(drop).union(keep)
         case .ensureRoles, .dropCopies, .advanceSlots, .leaveGap, .keepSlots, .moveSlots:
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
+            changeSlots(by: action)
         case .stopReceiver(let settings): return stopReceiver(settings)
         case .checkpoint:
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
@@ -81,7 +88,7 @@ extension SimPostgres {
             files.newestKnownTimeline = timeline.rawValue - 1
         case .inspectStopped: return inspect()
         case .freeReplay, .awaitPromotion: break
-        case .clone(let source, _, _): return clone(source)
+        case .clone(let source, _, let keepOld): return clone(source, keepOldSeconds: keepOld)
         case .rewind(let source): return rewind(source)
         case .finishRejoin: files.marker = nil
         case .quarantine:
@@ -141,11 +148,12 @@ extension SimPostgres {
 
     private func inspect() -> PostgresOutcome {
         guard server == nil, files.isPresent else { return failed("the server runs") }
-        return .inspected(
-            StoppedServer(
-                control: files.control, end: WALPosition(timeline: TimelineID(files.timeline), lsn: LSN(files.end)),
-                isCleanShutdown: files.state == .shutDown || files.state == .shutDownInRecovery,
-                wasStandby: files.wasStandby, history: files.history))
+        var stopped = StoppedServer(
+            control: files.control, end: WALPosition(timeline: TimelineID(files.timeline), lsn: LSN(files.end)),
+            isCleanShutdown: files.state == .shutDown || files.state == .shutDownInRecovery,
+            wasStandby: files.wasStandby, history: files.history)
+        if !files.slots.isEmpty { stopped.slots = files.slots.mapValues { LSN($0.confirmed) } }
+        return .inspected(stopped)
     }
 
     // MARK: Rejoining
@@ -157,14 +165,16 @@ extension SimPostgres {
         return other.postgres
     }
 
-    private func clone(_ endpoint: PostgresEndpoint) -> PostgresOutcome {
+    private func clone(_ endpoint: PostgresEndpoint, keepOldSeconds: UInt64?) -> PostgresOutcome {
+        if let cloneRefusal { return failed(cloneRefusal) }
         guard server == nil, files.marker == "clone" else { return failed("the server runs") }
         guard let source = source(endpoint) else { return failed("could not clone from \(endpoint.node)") }
+        volume?.finishClone(keepOldSeconds: keepOldSeconds)
         let dataID = files.dataID
         files = source.files
         files.cut(to: source.files.flushed)
-        (files.settings, files.dataID, files.marker, files.isTorn, files.slots) = (nil, dataID, "clone-complete", false, [])
-        files.memberSlots = []
+        (files.settings, files.dataID, files.marker, files.isTorn, files.slots) = (nil, dataID, "clone-complete", false, [:])
+        (files.memberSlots, files.heldCatalogXmin) = ([], [:])
         (files.hasStandbySignal, files.wasStandby, files.state) = (true, true, .inArchiveRecovery)
         return .done
     }
@@ -177,8 +187,8 @@ extension SimPostgres {
         let (dataID, settings) = (files.dataID, files.settings)
         files = source.files
         files.cut(to: source.files.flushed)
-        (files.settings, files.dataID, files.marker, files.isTorn, files.slots) = (settings, dataID, "rewind-complete", false, [])
-        files.memberSlots = []
+        (files.settings, files.dataID, files.marker, files.isTorn, files.slots) = (settings, dataID, "rewind-complete", false, [:])
+        (files.memberSlots, files.heldCatalogXmin) = ([], [:])
         (files.hasStandbySignal, files.wasStandby, files.state) = (true, true, .inArchiveRecovery)
         return .done
     }
@@ -186,8 +196,21 @@ extension SimPostgres {
     // MARK: Slots
 
     /// A consumer made it on the running server.
-    package func makeSlot(_ name: String) { files.slots.insert(name) }
-    package var slots: Set<String> { files.slots }
+    package func makeSlot(_ name: String) {
+        logicalSlots.create(name)
+        sim.maintainSlots()
+    }
+    package var slots: Set<String> { Set(files.slots.keys) }
+
+    private func changeSlots(by action: PostgresAction) {
+        switch action {
+        case .ensureRoles: logicalSlots.clearLedger()
+        case .dropCopies(let names): logicalSlots.dropUnready(including: names)
+        case .advanceSlots(let positions): for (name, position) in positions { logicalSlots.advance(name, to: position.rawValue) }
+        case .leaveGap: writeWAL(bytes: PostgresAction.walGapStepBytes)
+        default: break
+        }
+    }
 
     // MARK: Facts
 
@@ -200,9 +223,13 @@ extension SimPostgres {
         guard let server, server.acceptsSessions else {
             facts.sqlError = "the server does not answer"
             facts.stillMilliseconds = server.flatMap(stillness)
+            if let server, let since = server.recoversSince, server.postmasterIsAlive, !server.process.isFrozen, sim.now >= stalledUntil {
+                facts.progress = ServerProgress(isRecovery: true, bytes: UInt64(sim.now - since) / 10)
+            }
             return facts
         }
         facts.server = serverFacts(server)
+        facts.readiness = promotionObstacle.map { Readiness(problems: [.init(message: $0, blocksRestart: true, blocksPromotion: true)]) }
         return facts
     }
 
@@ -222,7 +249,7 @@ extension SimPostgres {
             timeline: TimelineID(inRecovery ? files.flushedTimeline : files.timeline))
         result.history = files.history.filter { $0.timeline < result.timeline }
         result.synchronousStandbyNames = server.settings?.synchronousStandbyNames ?? ""
-        result.slots = files.slots.sorted().map { SlotFacts(name: $0, isPhysical: false, isActive: false) }
+        result.slots = files.slots.keys.sorted().map { SlotFacts(name: $0, isPhysical: false, isActive: false) }
         result.primaryConninfoHost = server.settings?.upstream?.host
         result.primaryConninfoPort = server.settings?.upstream?.port
         if awaitsRestart { result.pendingRestartSettings = ["shared_buffers"] }
@@ -243,6 +270,7 @@ extension SimPostgres {
                 row.isEncrypted = sim.plan.encrypts ? true : nil
                 return row
             }
+            if let row = sim.consumer?.statistics(on: server) { result.replicas.append(row) }
             return result
         }
         result.receivedLSN = server.received.map { LSN($0) }

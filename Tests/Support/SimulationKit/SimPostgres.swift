@@ -7,6 +7,12 @@ package final class SimPostgres {
     var sim: Simulation { machine.sim }
     var files = SimFiles()
     private(set) var server: SimServer?
+    private(set) lazy var logicalSlots = SimLogicalSlots(self)
+    private(set) lazy var volume = sim.plan.disks.isEmpty ? nil : SimVolume(self, sim.plan.disks[machine.index])
+    /// Why the running clone was refused.
+    var cloneRefusal: String?
+    /// What the readiness check reports.
+    var promotionObstacle: String?
     /// Of the server that may commit now, as its clients see it.
     package var isWritable: Bool { server?.acceptsWrites == true }
     package var hasPostmaster: Bool { server?.postmasterIsAlive == true }
@@ -53,18 +59,23 @@ package final class SimPostgres {
         started.token = token
         server = started
         let asStandby = files.hasStandbySignal
-        let recovers = files.state == .inProduction
+        let recovers = files.state == .inProduction || files.needsRecovery
         files.state = asStandby ? .inArchiveRecovery : .inProduction
         files.wasStandby = asStandby
         sim.tell("\(machine.name) postgres starts as \(asStandby ? "standby" : "primary")")
         var duration = sim.random.time(sim.plan.startTime)
-        if recovers, let recovery = sim.plan.recoveryTime { duration += sim.random.time(recovery) }
+        if recovers, let recovery = sim.plan.recoveryTime {
+            duration += sim.random.time(recovery)
+            (files.needsRecovery, started.recoversSince) = (true, sim.now)
+        }
         sim.after(duration, on: started.process) { [self] in ready(started, asStandby: asStandby) }
         return true
     }
 
     private func ready(_ server: SimServer, asStandby: Bool) {
         guard server.phase == .starting, server.postmasterIsAlive else { return }
+        if let since = server.recoversSince, sim.now - since > seconds(30) { sim.mark("long recovery") }
+        (files.needsRecovery, server.recoversSince) = (false, nil)
         if asStandby {
             server.phase = .recovery
             connect(server)
@@ -240,7 +251,7 @@ package final class SimPostgres {
         stalledUntil = sim.now + duration
     }
     var isStalledForLong: Bool { sim.now < stalledUntil && sim.now - stalledSince > seconds(2) }
-    func daemonDied() {}
+    func daemonDied() { logicalSlots.daemonDied() }
 
     // MARK: Promotion
 
@@ -280,8 +291,17 @@ package final class SimPostgres {
         pump(server)
     }
 
-    func append(row: UInt64?, timeline: UInt32? = nil) {
-        let size: UInt64 = row == nil ? 120 : 96
+    /// WAL without rows, flushed and sent.
+    func writeWAL(bytes: UInt64) {
+        guard let server, server.acceptsWrites else { return }
+        append(row: nil, bytes: bytes)
+        files.flushed = files.records.count
+        pump(server)
+        acknowledge(server)
+    }
+
+    func append(row: UInt64?, timeline: UInt32? = nil, bytes: UInt64? = nil) {
+        let size: UInt64 = bytes ?? (row == nil ? 120 : 96)
         files.records.append(
             SimRecord(id: sim.nextRecordID(), timeline: timeline ?? files.timeline, end: files.end + size, row: row))
     }

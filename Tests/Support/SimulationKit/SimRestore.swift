@@ -187,7 +187,7 @@ package final class SimRestore {
 extension SimRun {
     /// One seed with the loss of all Raft directories in it.
     package static func restored(_ seed: UInt64, isTold: Bool = false) -> Outcome {
-        var plan = SimPlan.swarm(seed, faultTime: seconds(8))
+        var plan = SimPlan.basic(seed, faultTime: seconds(8))
         plan.faults.removeAll { $0 == .removeNode }
         plan.breaksClocks = false
         plan.clockRates = 0.99...1.01

@@ -29,20 +29,24 @@ package struct SimRun: Sendable {
         if !sim.bringUp() {
             failure = "the cluster did not come up in 60 s: \(sim.complaint ?? "")"
         } else {
+            if plan.hasConsumer { sim.startConsumer() }
+            sim.run(for: plan.warmUpTime)
             sim.faults?.begin()
             sim.run(for: plan.faultTime)
             sim.faults?.heal()
             // A resume ends observations made before; what is asked for is that all is well and stays so.
-            let isWell = sim.run(atMost: recoveryLimit) { sim.complaint == nil }
+            let isWell = sim.run(atMost: recoveryLimit + 2 * milliseconds(plan.recoveryTime?.upperBound ?? 0)) { sim.complaint == nil }
             if isWell { sim.checks.raft.compareAll(sim) } else { failure = "CH13: \(sim.complaint ?? "")" }
             if isWell, let primary = sim.primary { sim.judgeCommits(on: primary) }
+            sim.consumer?.judge()
         }
         if failure != nil { for machine in sim.machines { sim.tell(machine.report) } }
         if let violation = sim.checks.violation { failure = violation.description }
         return Outcome(
             failure: failure, hash: sim.eventHash, virtualTime: sim.now, story: sim.story.last(400),
             acknowledged: sim.checks.commits.acknowledgedCount, protected: sim.checks.commits.protectedCount,
-            promotions: sim.checks.timelines.promotions, steps: sim.machines.reduce(0) { $0 + $1.daemon.stepCount })
+            promotions: sim.checks.timelines.promotions, steps: sim.machines.reduce(0) { $0 + $1.daemon.stepCount },
+            marks: sim.marks.union(plan.featureNames))
     }
 }
 

@@ -21,6 +21,8 @@ final class SimServer {
     /// Received in this life (`pg_last_wal_receive_lsn`).
     var received: UInt64?
     var replayed: UInt64 = 0
+    /// While it replays the WAL of a crash.
+    var recoversSince: Int64?
     var wantsPromotion = false
     var isPromoting = false
     var isFlushing = false

@@ -19,7 +19,11 @@ package final class Simulation {
     package private(set) var operators: SimOperators?
     package private(set) var faults: SimFaults?
     package private(set) var restore: SimRestore?
+    private(set) var consumer: SimConsumer?
     package let checks: SimChecks
+    /// The situations that this run has reached.
+    private(set) var marks: Set<String> = []
+    private var maintainsSlots = false
     var random: SimRandom
     private var queue = SimQueue()
 
@@ -40,7 +44,26 @@ package final class Simulation {
         operators?.begin()
     }
 
+    // MARK: Logical slots
+
+    func startConsumer() { consumer = SimConsumer(self, through: machines[Int(plan.seed % UInt64(machines.count))]) }
+
+    /// Feedback and vacuum, from the first logical slot on.
+    func maintainSlots() {
+        guard !maintainsSlots else { return }
+        maintainsSlots = true
+        func round(_ number: Int) {
+            for machine in machines where number % 4 == 0 { machine.postgres.logicalSlots.vacuum() }
+            for machine in machines { machine.postgres.logicalSlots.sendFeedback() }
+            after(milliseconds(100)) { round(number + 1) }
+        }
+        round(1)
+    }
+
     // MARK: Time
+
+    /// Milliseconds since 1970.
+    var wallTime: Int64 { 1_700_000_000_000 + now / 1_000_000 }
 
     func after(_ delay: Int64, _ action: @escaping () -> Void) { queue.push(at: now + max(0, delay), action) }
 
@@ -90,6 +113,8 @@ package final class Simulation {
 
     func note(_ value: UInt64) { eventHash = (eventHash ^ value) &* 0x100_0000_01B3 }
 
+    func mark(_ situation: String) { marks.insert(situation) }
+
     func tell(_ line: @autoclosure () -> String) { story.tell(now, line()) }
 
     func violate(_ rule: String, _ what: String) {
@@ -126,23 +151,28 @@ package final class Simulation {
         }
         guard state.hold == nil else { return "a hold is active" }
         guard let server = machine(primary.node)?.postgres.server, server.acceptsWrites else { return "the primary does not write" }
+        let replicas = state.dataNodes.filter { $0.name != primary.node }
+        let possible = replicas.count { state.mayBeSynchronous($0, under: primary.node) }
+        // D20: the tags leave no replica that commits may wait for.
+        let blocksCommits = state.synchronous.mode == .strict && possible == 0
         for machine in machines where machine.isWanted {
             guard machine.daemon.process.isAlive else { return "the daemon of \(machine.name) is down" }
             guard let node = state.nodes[machine.name], node.memberID == machine.memberID else {
                 return "\(machine.name) is no member"
             }
-            guard node.standing == .ready else { return "\(machine.name) stands at \(node.standing.rawValue)" }
-            if machine.name != primary.node, machine.postgres.server?.isStreaming != true {
+            guard node.standing == .ready || machine.kind == .witness else { return "\(machine.name) stands at \(node.standing.rawValue)" }
+            if machine.kind == .data, machine.name != primary.node, machine.postgres.server?.isStreaming != true {
                 return "\(machine.name) does not stream: \(machine.postgres.summary)"
             }
             guard machine.daemon.route.primary?.node == primary.node else { return "\(machine.name) routes elsewhere" }
-            guard machine.client.lastAcknowledgedAt > now - seconds(2) else { return "the client of \(machine.name) cannot write" }
+            let writes = machine.client.lastAcknowledgedAt > now - seconds(2)
+            guard writes || blocksCommits else { return "the client of \(machine.name) cannot write" }
         }
+        if blocksCommits { return nil }
         guard state.synchronous.isSettled else { return "the synchronous set is not settled" }
-        let replicas = state.dataNodes.filter { $0.name != primary.node }
-        let possible = replicas.count { state.mayBeSynchronous($0, under: primary.node) }
         guard replicas.count < 2 || possible == 0 || !state.synchronous.degraded else { return "degraded" }
-        guard possible < 2 || state.synchronous.mode == .quorum else { return "commits wait for nobody" }
-        return nil
+        let mode = plan.settings.policy.synchronousMode
+        guard possible < (mode == nil ? 2 : 1) || state.synchronous.mode == mode ?? .quorum else { return "the synchronous mode is wrong" }
+        return consumer?.isCaughtUp == false ? "the consumer does not read" : nil
     }
 }

@@ -1,0 +1,111 @@
+import ClusterModel
+import DataCore
+
+/// A logical slot as PostgreSQL stores it. A transaction id is modelled as the number of WAL records before it.
+struct SimSlot: Hashable {
+    var confirmed: UInt64
+    var catalogXmin: UInt32
+}
+
+/// The logical slots of one server, as PostgreSQL 15 keeps them: it does not notice that catalog rows of a slot were vacuumed.
+/// The adapter's part runs the shipped `LogicalSlotPlan`.
+final class SimLogicalSlots {
+    private static let segmentBytes: UInt64 = 16 << 20
+
+    private unowned let postgres: SimPostgres
+    /// In the state directory.
+    private var ledger = SlotLedger()
+    /// In the daemon's memory.
+    private var coverage = SlotCoverage()
+
+    init(_ postgres: SimPostgres) { self.postgres = postgres }
+
+    // MARK: PostgreSQL
+
+    func create(_ name: String) { postgres.files.slots[name] = postgres.files.slot(at: postgres.files.flushedEnd) }
+
+    func advance(_ name: String, to position: UInt64) {
+        guard let slot = postgres.files.slots[name], slot.confirmed <= position, position <= postgres.files.flushedEnd else { return }
+        postgres.files.slots[name] = postgres.files.slot(at: position)
+    }
+
+    /// The oldest transaction for which this server's slots, logical and physical, keep catalog rows.
+    private var catalogXmin: UInt32? { (postgres.files.slots.values.map(\.catalogXmin) + postgres.files.heldCatalogXmin.values).min() }
+
+    /// `hot_standby_feedback`.
+    func sendFeedback() {
+        guard let server = postgres.server, !server.process.isFrozen, let stream = server.upstream, let slot = server.settings?.slot,
+            postgres.sim.network.isConnected(postgres.machine.index, stream.upstream.machine.index)
+        else { return }
+        stream.upstream.files.heldCatalogXmin[slot] = server.settings?.carriesSlots == false ? nil : catalogXmin
+    }
+
+    /// Removes every catalog row that no slot keeps.
+    func vacuum() {
+        guard postgres.isWritable, !postgres.isRogue else { return }
+        let horizon = catalogXmin ?? UInt32(postgres.files.records.count)
+        postgres.append(row: nil)
+        postgres.files.records[postgres.files.records.count - 1].vacuumHorizon = horizon
+    }
+
+    // MARK: The adapter
+
+    func daemonDied() { coverage = SlotCoverage() }
+
+    func clearLedger() { ledger = SlotLedger() }
+
+    func synchronize(with primary: SimPostgres, feedbackSlot: String, replayed: UInt64) -> [SlotCopy] {
+        var input = LogicalSlotPlan.Input(
+            primary: primary.files.slotRows, replica: postgres.files.slotRows, replayed: LSN(replayed),
+            heldCatalogXmin: primary.files.heldCatalogXmin[feedbackSlot], decodesOnReplicas: false)
+        input.slotsWithWAL = Set(primary.files.slots.keys)
+        coverage.look(at: "\(primary.machine.name) \(primary.files.timeline)")
+        let plan = LogicalSlotPlan(input, ledger: ledger, coverage: &coverage)
+        ledger = plan.ledger
+        for action in plan.actions {
+            switch action {
+            case .advance(let slot, let position): advance(slot.name, to: position.rawValue)
+            case .drop(let name): drop(name)
+            }
+        }
+        return plan.copies
+    }
+
+    func copy(_ names: [String], from primary: SimPostgres) {
+        for name in names where postgres.files.slots[name] == nil {
+            guard let slot = primary.files.slots[name] else { continue }
+            ledger.isReady[name] = false
+            postgres.files.slots[name] = slot
+        }
+    }
+
+    func dropUnready(including names: [String]) { for name in names + ledger.unready { drop(name) } }
+
+    func deleteSlotsAfterDemotion(keepsCopies: Bool) {
+        let redo = postgres.files.control.redoLSN
+        for (name, slot) in postgres.files.slots {
+            let isBehind = LogicalSlotPlan.keepsSlotAfterDemotion(restart: LSN(slot.confirmed), redo: redo, segmentBytes: Self.segmentBytes)
+            if keepsCopies, isBehind { ledger.isReady[name] = true } else { postgres.files.slots[name] = nil }
+        }
+    }
+
+    private func drop(_ name: String) {
+        if postgres.files.slots.removeValue(forKey: name) != nil { postgres.sim.tell("\(postgres.machine.name) drops slot \(name)") }
+        ledger.isReady[name] = nil
+    }
+}
+
+extension SimFiles {
+    /// A slot whose consumer has confirmed `position`.
+    fileprivate func slot(at position: UInt64) -> SimSlot {
+        SimSlot(confirmed: position, catalogXmin: UInt32((records.lastIndex { $0.end <= position } ?? -1) + 1))
+    }
+
+    fileprivate var slotRows: [SlotRow] {
+        slots.sorted { $0.key < $1.key }.map { name, slot in
+            var row = SlotRow(name)
+            (row.database, row.plugin, row.confirmed, row.catalogXmin) = ("shop", "pgoutput", LSN(slot.confirmed), slot.catalogXmin)
+            return row
+        }
+    }
+}

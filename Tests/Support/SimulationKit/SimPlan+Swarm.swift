@@ -1,0 +1,66 @@
+import ClusterModel
+import FailoverCore
+import NodeCore
+
+/// The swarm: each seed draws every feature independently, on top of the faults of `basic`.
+extension SimPlan {
+    package static func swarm(_ seed: UInt64) -> SimPlan {
+        var plan = SimPlan.basic(seed)
+        var random = SimRandom(seed: seed &* 0x27D4_EB2F &+ 53)
+        plan.drawMembers(&random)
+        plan.drawStorage(&random)
+        plan.drawOperations(&random)
+        return plan
+    }
+
+    private mutating func drawMembers(_ random: inout SimRandom) {
+        if nodes >= 3, random.chance(0.2) { witnesses = nodes == 3 ? 1 : random.int(1...2) }
+        let dataNodes = nodes - witnesses
+        if dataNodes >= 2, random.chance(witnesses > 0 ? 0.8 : 0.3) {
+            settings.policy.synchronousMode = random.pick([.strict, .strict, .quorum, .off])
+        }
+        if random.chance(0.25) {
+            // One node at least may always take over.
+            tags = (0..<dataNodes).map { SimPlan.drawnTags(&random, nodes: dataNodes, mayBeBarred: $0 > 1) }
+            if random.chance(0.5) { faults += [.tag, .tag] }
+        }
+        encrypts = random.chance(0.25)
+        guard random.chance(0.2) else { return }
+        // The founder runs the oldest program, as in a cluster that is being upgraded.
+        let oldest = random.chance(0.5) ? FeatureLevel.first : FeatureLevel.plans
+        programLevels = (0..<nodes).map { $0 == 0 || random.chance(0.4) ? oldest : FeatureLevel.supported }
+        faults += [.upgrade, .upgrade, .finalizeUpgrade]
+    }
+
+    private mutating func drawStorage(_ random: inout SimRandom) {
+        disks = (0..<nodes).map { _ in Disk(copies: random.pick([1.5, 2.5, 3.5, 100]) ?? 100, isMountPoint: random.chance(0.6)) }
+        if random.chance(0.25) { faults += [.reseed, .reseed] }
+        if random.chance(0.15) { recoveryTime = random.chance(0.2) ? 32_000...40_000 : 500...6000 }
+        if random.chance(0.15) { faults += [.revertData, .revertData] }
+        if random.chance(0.3) { faults.append(.compactLog) }
+        guard random.chance(0.2) else { return }
+        hasConsumer = true
+        faults += [.bulkLoad, .pauseConsumer].filter { _ in random.chance(0.5) } + [.isolatePrimary, .failover, .switchover]
+        // Replicas restart for their copies once the slot is 30 s old.
+        if random.chance(0.7) { warmUpTime = seconds(36) }
+    }
+
+    private mutating func drawOperations(_ random: inout SimRandom) {
+        if random.chance(0.2) {
+            settings.policy.asksBeforePromotion = true
+            hookRefusalRate = random.real(0...0.5)
+            if random.chance(0.3) { hookTime = 50...4000 }
+        }
+        if random.chance(0.25) { faults.append(.schedule) }
+        if random.chance(0.2) { faults.append(.breakReadiness) }
+    }
+
+    /// The features that this plan uses, for the swarm's check of its own coverage.
+    var featureNames: [String] {
+        let features: [(Bool, String)] = [
+            (witnesses > 0, "witness"), (settings.policy.synchronousMode == .strict, "strict"), (!tags.isEmpty, "tags"),
+            (encrypts, "encryption"), (!programLevels.isEmpty, "mixed levels"), (hasConsumer, "consumer"),
+        ]
+        return features.filter(\.0).map(\.1)
+    }
+}
