@@ -14,12 +14,6 @@ package struct OldData: Sendable, Hashable {
 
 /// D49: decides when replaced data directories are deleted. Nothing overrides a retention period that the operator asked for.
 package struct OldDataPolicy: Sendable {
-    package struct RoomPlan: Sendable, Hashable {
-        /// Oldest first.
-        package var deletes: [OldData] = []
-        package var deletesCurrentData: Bool = false
-    }
-
     private let now: Int64
 
     package init(now: Int64) { self.now = now }
@@ -32,20 +26,5 @@ package struct OldDataPolicy: Sendable {
         if data.keepUntil != nil { return "its --keep-old period has ended" }
         if now - data.replacedAt > Int64(days) * 86_400 { return "it is older than \(days) days" }
         return isDiskLow ? "the disk is nearly full" : nil
-    }
-
-    /// What `--keep-old 0` deletes so that a copy fits. nil if even that would not be enough; then nothing may be deleted.
-    ///
-    /// - Parameter old: Oldest first, each with the space that it occupies.
-    package func roomPlan(neededBytes: UInt64, freeBytes: UInt64, old: [(data: OldData, bytes: UInt64)], currentBytes: UInt64) -> RoomPlan?
-    {
-        var plan: RoomPlan = RoomPlan()
-        var free: UInt64 = freeBytes
-        for (data, bytes) in old where free < neededBytes && !isRetained(data) {
-            plan.deletes.append(data)
-            free += bytes
-        }
-        plan.deletesCurrentData = free < neededBytes
-        return free + currentBytes >= neededBytes ? plan : nil
     }
 }

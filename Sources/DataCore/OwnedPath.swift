@@ -1,15 +1,44 @@
-/// A directory tree that provably belongs to pgbastion. Nothing else in or beside a data directory can be deleted recursively.
+/// A directory tree that provably belongs to pgbastion. Nothing else can be deleted recursively.
 package struct OwnedPath: Sendable, Hashable {
+    /// The directories of which a data directory can have several.
+    package enum Purpose: Sendable, CaseIterable {
+        case quarantine, clone
+
+        /// Whether `name` is exactly `prefix` and a generated label, such as `clone-0a1b2c3d`.
+        package func matches(name: String, prefix: String) -> Bool {
+            name.hasPrefix(prefix) && matches(label: name.dropFirst(prefix.count))
+        }
+
+        fileprivate func matches(label: Substring) -> Bool {
+            switch self {
+            case .quarantine: label.wholeMatch(of: /quarantine-\d{8}T\d{6}Z(?:-\d+)?/) != nil
+            case .clone: label.wholeMatch(of: /clone-[0-9a-f]{8}/) != nil
+            }
+        }
+    }
+
     package let path: String
 
     /// Prefix of pgbastion's entries inside a data directory, a WAL directory or a tablespace. Base backups skip them.
     ///
     /// - Source: PostgreSQL source, `basebackup.c`, `sendDir`, and `PG_TEMP_FILE_PREFIX`.
     package static let innerPrefix: String = "pgsql_tmp.pgbastion-"
+    package static let stagingName: String = "pgbastion-init"
+    package static let madeName: String = innerPrefix + "made"
 
     /// nil unless the last component has exactly the form of a name that pgbastion generates. A common prefix proves nothing.
     package init?(generated path: String) {
-        guard let name = OwnedPath.lastComponent(of: path), OwnedPath.isGenerated(name: name) else { return nil }
+        guard let name = OwnedPath.lastComponent(of: path) else { return nil }
+        let isSetAsideWAL: Bool = path.hasSuffix("/unarchived-wal/" + name) && ArchiveBacklog.isWALFile(name: String(name))
+        guard isSetAsideWAL || OwnedPath.isGenerated(name: name) else { return nil }
+        self.path = path
+    }
+
+    /// A sandbox, one of its nodes, or a node's Raft or data directory.
+    package init?(path: String, inSandbox directory: String) {
+        guard OwnedPath.lastComponent(of: directory) != nil, path.hasPrefix(directory),
+            path.dropFirst(directory.count).wholeMatch(of: /(?:\/node\d+(?:\/raft|\/data)?)?/) != nil
+        else { return nil }
         self.path = path
     }
 
@@ -33,15 +62,18 @@ package struct OwnedPath: Sendable, Hashable {
     }
 
     private static func isGenerated(name: Substring) -> Bool {
-        let purpose: Regex<Substring> = /quarantine-\d{8}T\d{6}Z(?:-\d+)?|clone-[0-9a-f]{8}|pgbastion-init/
+        func isLabel(_ label: Substring) -> Bool { label == stagingName || Purpose.allCases.contains { $0.matches(label: label) } }
         if name.hasPrefix(innerPrefix) {
-            let rest: Substring = name.dropFirst(innerPrefix.count)
-            return rest == "init" || rest == "made" || rest.wholeMatch(of: purpose) != nil
+            return name == innerPrefix + "init" || name == madeName || isLabel(name.dropFirst(innerPrefix.count))
         }
-        if name == "saved-configuration" || name.wholeMatch(of: /pgbastion-recovery-[A-Za-z0-9]{6}/) != nil { return true }
+        if name == "saved-configuration" { return true }
+        // Temporary directories, named by mkdtemp.
+        if name.wholeMatch(of: /pgbastion-(?:recovery|drill|backup|alerts)-[A-Za-z0-9]{6}/) != nil { return true }
+        // Beside the Raft directory, or inside it if it is a mount point. What a restore or a recovery replaced is never deleted.
+        if name.wholeMatch(of: /.*\.(?:reset|undone|old-copy|restore)-\d{8}T\d{6}Z/) != nil { return true }
         // Version 1.0.0 made a directory beside the WAL and each tablespace for every clone.
         if name.wholeMatch(of: /.+\.clone-.+-[0-9a-f]{8}/) != nil { return true }
         guard let dot = name.lastIndex(of: "."), dot > name.startIndex else { return false }
-        return name[name.index(after: dot)...].wholeMatch(of: purpose) != nil
+        return isLabel(name[name.index(after: dot)...])
     }
 }

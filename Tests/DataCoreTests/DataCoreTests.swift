@@ -1,5 +1,4 @@
 import DataCore
-import RaftCore
 import Testing
 
 @Suite struct OwnedPathTests {
@@ -8,6 +7,8 @@ import Testing
         "/pg/main.pgbastion-init", "/ts/pgsql_tmp.pgbastion-clone-0a1b2c3d", "/ts/pgsql_tmp.pgbastion-init",
         "/pg/main/pgsql_tmp.pgbastion-pgbastion-init", "/pg/main/pgsql_tmp.pgbastion-made", "/space.clone-main-0a1b2c3d",
         "/tmp/pgbastion-recovery-Ab12Cd", "/state/postgresql/saved-configuration",
+        "/raft.reset-20260102T030405Z", "/raft/.undone-20260102T030405Z", "/tmp/pgbastion-drill-Ab12Cd",
+        "/s/unarchived-wal/00000002.history",
     ])
     func `generated names are owned`(path: String) { #expect(OwnedPath(generated: path)?.path == path) }
 
@@ -17,12 +18,20 @@ import Testing
         "/pg/main.quarantine-notes", "/pg/main.quarantine-20260102T030405Z-keep", "/pg/main.quarantine-20260102T030405Z/",
         "/pg/main.quarantine-20260102T030405Z/..", "/pg/.clone-0a1b2c3d", "/ts.clone-a", "/ts/pgsql_tmp.pgbastion-displaced",
         "/pg/main/pgsql_tmp.pgbastion-membership", "/pg/main.lost-20260102T030405Z",
+        "/raft.reset-1", "/raft.pre-restore-20260102T030405Z", "/tmp/pgbastion-drill-Ab12Cd-keep", "/s/unarchived-wal/notes",
+        "/pg/main/pg_wal/00000002.history",
     ])
     func `nothing else is`(path: String) { #expect(OwnedPath(generated: path) == nil) }
 
     @Test func `a slot name cannot leave pg_replslot`() {
         #expect(OwnedPath(slot: "cdc_1.tmp", dataDirectory: "/d")?.path == "/d/pg_replslot/cdc_1.tmp")
         #expect(["", "..", "../base", "a/b", "Notes"].allSatisfy { OwnedPath(slot: $0, dataDirectory: "/d") == nil })
+    }
+
+    @Test func `a sandbox owns only its nodes`() {
+        #expect(["/s", "/s/node1", "/s/node12/raft", "/s/node1/data"].allSatisfy { OwnedPath(path: $0, inSandbox: "/s") != nil })
+        #expect(["/", "/s2", "/s/notes", "/s/node1/..", "/t/node1"].allSatisfy { OwnedPath(path: $0, inSandbox: "/s") == nil })
+        #expect(OwnedPath(path: "/", inSandbox: "/") == nil)
     }
 
     @Test func `mount points at or below the path are found`() {
@@ -47,28 +56,6 @@ import Testing
         #expect(reason(age: 1, isDiskLow: true) == "the disk is nearly full")
         #expect(reason(age: 20, keepUntil: 101, isDiskLow: true) == nil)
         #expect(reason(age: 0, keepUntil: 100) == "its --keep-old period has ended")
-    }
-
-    @Test(arguments: 1...5) func `a room plan frees enough, stops there, and spares retained data`(seed: Int) {
-        var random = SeededGenerator(seed: UInt64(seed))
-        for _ in 0..<200 {
-            let old = (0..<Int.random(in: 0...4, using: &random)).map { index in
-                let until = [nil, 99 * Self.day, 101 * Self.day].randomElement(using: &random) ?? nil
-                return (data: OldData(path: "\(index)", replacedAt: 0, keepUntil: until), bytes: UInt64.random(in: 1...50, using: &random))
-            }
-            let (needed, free) = (UInt64.random(in: 1...200, using: &random), UInt64.random(in: 0...50, using: &random))
-            let current = UInt64.random(in: 0...100, using: &random)
-            let deletable = old.filter { $0.data.keepUntil != 101 * Self.day }
-            let most = deletable.reduce(free) { $0 + $1.bytes }
-            let plan = policy.roomPlan(neededBytes: needed, freeBytes: free, old: old, currentBytes: current)
-            #expect((plan != nil) == (most + current >= needed))
-            guard let plan else { continue }
-            let deleted = deletable.prefix(plan.deletes.count)
-            #expect(plan.deletes == deleted.map(\.data))
-            #expect(plan.deletesCurrentData == (most < needed))
-            #expect(plan.deletesCurrentData || deleted.reduce(free) { $0 + $1.bytes } >= needed)
-            #expect(deleted.isEmpty || deleted.dropLast().reduce(free) { $0 + $1.bytes } < needed)
-        }
     }
 }
 

@@ -51,9 +51,12 @@ struct DeletionTests {
         #expect(try quarantine.deleteExpired(defaultRetentionDays: 7, minimumFreePercent: 101) == [expendable])
         #expect(try DurableFiles.list(retained + "/pg_wal") == ["first"] && DurableFiles.list(directory.file("wal"))?.count == 2)
         #expect(try quarantine.retainedWithinDataDirectory() == DurableFiles.linkTarget(retained + "/pg_wal"))
-        #expect(try quarantine.keepSeconds(requested: 60, isRetry: false) == 60)
-        #expect(try quarantine.keepSeconds(requested: nil, isRetry: true) == 60)
-        #expect(try quarantine.keepSeconds(requested: nil, isRetry: false) == nil)
+        try quarantine.remember(keepSeconds: 60)
+        #expect(try quarantine.keepSeconds(requested: nil, after: nil) == 60 && quarantine.keepSeconds(requested: 5, after: nil) == 5)
+        // A refused `--keep-old 0` is no permission for a later automatic clone.
+        try quarantine.remember(keepSeconds: 0)
+        #expect(try quarantine.keepSeconds(requested: nil, after: nil) == nil)
+        #expect(try quarantine.keepSeconds(requested: nil, after: JobMarker(kind: .clone, id: "", isComplete: false)) == 0)
     }
 
     @Test func `a directory that the operator renamed keeps its WAL on the other disk`() throws {
@@ -73,6 +76,33 @@ struct DeletionTests {
         for path in [input.dataDirectory, disk.aside("init")] { try DurableFiles.makeDirectory(path) }
         try disk.settle(disk.aside("init"), of: input.dataDirectory)
         #expect(try DurableFiles.list(disk.aside("displaced")) == ["second"])
+    }
+
+    @Test func `a clone that cannot work changes nothing, and the dry run says what a clone deletes`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1", "node-2") { nodes in
+                let (primary, replica) = (nodes[0], nodes[1])
+                try await primary.bootstrap()
+                try await replica.join(primary)
+                let leftover = DurableFiles.resolved(replica.input.dataDirectory) + ".clone-0a1b2c3d"
+                try DurableFiles.makeDirectory(leftover)
+                let steps = try await replica.adapter.planClone(source: primary.endpoint, slot: "node_2", keepOldSeconds: nil)
+                #expect(steps.count == 4 && steps[0].contains(leftover) && steps[1].contains("MiB with basebackup"), "\(steps)")
+                let before = await replica.adapter.facts().dataID
+                replica.server.stop()
+
+                func refusal() async -> String {
+                    "\(await replica.adapter.perform(.clone(source: primary.endpoint, slot: nil, keepOldSeconds: 0)))"
+                }
+                replica.input.copyMethods = [CopyMethod(name: "nas", command: ["/nonexistent/copy"]), .nothingElse]
+                #expect(await refusal().contains("could not find"))
+                replica.input.copyMethods = []
+                primary.server.stop()
+                #expect(await refusal().contains("the source is not ready"))
+                let after = await replica.adapter.facts()
+                #expect(after.unfinishedJob == nil && after.dataID == before && DurableFiles.exists(leftover))
+            }
+        }
     }
 
     @Test func `a re-clone keeps the node's own settings and keys, unless PostgreSQL rejects them`() async {

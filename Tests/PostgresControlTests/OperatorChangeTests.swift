@@ -88,7 +88,8 @@ struct OperatorChangeTests {
                 _ = try await run("CREATE DATABASE app")
                 await session.close()
                 try await replica.adapter.adopt(secrets: try #require(try await primary.adapter.secrets()))
-                #expect(await replica.adapter.worker.database(on: primary.endpoint) == "postgres", "only there may it read files")
+                let source = SourceServer(endpoint: primary.endpoint, input: replica.input)
+                #expect(await source.database() == "postgres", "only there may it read files")
 
                 _ = try await run("DROP DATABASE postgres WITH (FORCE)")
                 _ = try await run("ALTER ROLE replicator NOLOGIN PASSWORD 'other'; ALTER ROLE pgbastion_rewind VALID UNTIL '2999-01-01'")
@@ -99,7 +100,7 @@ struct OperatorChangeTests {
                 try await primary.perform(.ensureRoles)
                 let repaired: ServerFacts? = await primary.adapter.facts().server
                 #expect(repaired != nil && repaired?.roleProblems == nil)
-                #expect(await replica.adapter.worker.database(on: primary.endpoint) == "app")
+                #expect(await source.database() == "app")
                 try await primary.perform(.ensureSlots(keep: [replica.name.slotName], drop: []))
                 try await replica.perform(.clone(source: primary.endpoint, slot: replica.name.slotName))
 

@@ -187,13 +187,19 @@ struct ServerTests {
                 try await replica.perform(.initialize)
                 let own = await replica.adapter.facts()
                 try await replica.adapter.adopt(secrets: try #require(try await primary.adapter.secrets()))
-                // There is no such slot: the job fails, the data stay, the marker tells.
+                // There is no such slot: the clone is refused, and the data stay usable.
                 let failed = await replica.adapter.perform(.clone(source: primary.endpoint, slot: "missing"))
                 guard case .failed(let error) = failed else {
                     Issue.record("a clone without its slot succeeded")
                     return
                 }
                 #expect(error.detail?.contains("missing") == true)
+                let refused = await replica.adapter.facts()
+                #expect(refused.unfinishedJob == nil && refused.dataID == own.dataID)
+                // The copy fails: the data stay, the marker tells.
+                replica.input.copyMethods = [CopyMethod(name: "broken", command: ["/bin/false", "{tablespace}"]), .nothingElse]
+                #expect(await replica.adapter.perform(.clone(source: primary.endpoint, slot: nil)) != .done)
+                replica.input.copyMethods = []
                 let interrupted = await replica.adapter.facts()
                 #expect(interrupted.unfinishedJob == "clone" && interrupted.dataID != own.dataID)
                 #expect(interrupted.control?.systemIdentifier == own.control?.systemIdentifier)

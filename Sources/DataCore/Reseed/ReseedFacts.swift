@@ -38,6 +38,12 @@ package struct ReseedFacts: Sendable, Hashable {
             self.name = name
             self.missingProgram = missingProgram
         }
+
+        /// The method whose copy never came to stream is passed over, with those before it, if a later one can run.
+        package static func toTry(_ methods: [Method], afterFailureOf failed: String?) -> [Method] {
+            let rest: ArraySlice<Method> = methods.drop { $0.name != failed }.dropFirst()
+            return rest.contains { $0.missingProgram == nil } ? Array(rest) : methods
+        }
     }
 
     package var node: String

@@ -34,7 +34,7 @@ package struct ReseedPlan: Sendable, Hashable {
         }
         if let error = facts.sourceError {
             throw Refusal(
-                cause: .sourceUnavailable, message: "could not clone: the source does not accept the connection", detail: error,
+                cause: .sourceUnavailable, message: "could not clone: the source is not ready", detail: error,
                 hint: "check that the source runs and that its pg_hba.conf admits \(facts.node)")
         }
         let deletions: [Step] = try ReseedPlan.deletionsToFit(facts: facts)

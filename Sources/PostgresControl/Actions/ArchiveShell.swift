@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 /// Runs the operator's own commands for the archive, which by their definition are text for a shell.
 struct ArchiveShell: Sendable {
@@ -6,15 +7,12 @@ struct ArchiveShell: Sendable {
     /// A file for this user alone, since arguments are there for everybody to read.
     var environment: String { input.ownDirectory + "/archive-environment" }
 
-    /// What the archive has under a name.
-    enum Find { case same, other, nothing, unknown }
-
     func archive(_ file: String, at path: String, _ command: String) async throws(BastionError) -> ProgramResult {
         try await run(ArchiveCommand.expanded(command, path: path, file: file))
     }
 
     /// By `restore_command`; without one nobody can say.
-    func look(for file: String, like path: String) async throws(BastionError) -> Find {
+    func look(for file: String, like path: String) async throws(BastionError) -> ArchiveLookupResult {
         guard let command = try input.restoreCommand() else { return .unknown }
         let copy = input.ownDirectory + "/from-archive"
         try DurableFiles.remove(copy)

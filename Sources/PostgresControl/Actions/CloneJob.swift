@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Synchronization
 
 /// One copy on its way, and the places it is made in.
@@ -15,8 +16,9 @@ struct CloneJob: Sendable {
     var id: String
     var target: String
     var disks: [Disk] = []
-    /// The operator allowed deleting the old data before the copy if the disk has no room for both.
-    var mayDeleteOldData: Bool = false
+    /// nil: the source does not tell.
+    var copyBytes: UInt64?
+    var keepsLocalFiles: Bool = true
 
     func disk(_ place: OutsidePlace, sourcePath: String?) -> Disk {
         Disk(place: place, copy: place.aside("clone-" + id), sourcePath: sourcePath)
@@ -49,7 +51,7 @@ final class CloneWatcher: Sendable {
     private let job: CloneJob
     private let reporter: JobReporter
     private let isSpaceChecked = Mutex(false)
-    private let missingBytes: Mutex<UInt64?> = Mutex(nil)
+    private let announcedBytes: Mutex<UInt64?> = Mutex(nil)
     private let lastCount = Mutex(ContinuousClock.now - .seconds(60))
 
     init(_ job: CloneJob, reporter: JobReporter) {
@@ -57,8 +59,8 @@ final class CloneWatcher: Sendable {
         self.reporter = reporter
     }
 
-    /// The bytes that the copy needs, when it was ended because there is no room for them.
-    var shortage: UInt64? { missingBytes.withLock { $0 } }
+    /// The size that `pg_basebackup` announced, when it was ended because there is no room for that.
+    var unfitBytes: UInt64? { announcedBytes.withLock { $0 } }
 
     func read(_ line: String) throws(BastionError) {
         let now = reporter.read(line)
@@ -71,12 +73,6 @@ final class CloneWatcher: Sendable {
         countFiles()
     }
 
-    /// How much a program has to bring that does not say it itself.
-    func expect(_ total: UInt64) throws(BastionError) {
-        reporter.noteTotal(total)
-        try checkSpace(total, alreadyCopied: 0)
-    }
-
     /// Asked every second beside such a program: false ends it.
     func mayGoOn() -> Bool {
         let places = [job.target] + job.disks.map(\.copy)
@@ -84,7 +80,6 @@ final class CloneWatcher: Sendable {
             measure()
             return true
         }
-        missingBytes.withLock { $0 = CloneWatcher.leastFree }
         return false
     }
 
@@ -117,12 +112,12 @@ final class CloneWatcher: Sendable {
         reporter.noteFiles(count)
     }
 
-    /// The size is known with the first line, for all disks together; 5 % are kept for WAL that arrives meanwhile.
+    /// The size is known with the first line, for all disks together.
     private func checkSpace(_ total: UInt64, alreadyCopied: UInt64) throws(BastionError) {
-        let needed = total - min(total, alreadyCopied) + total / 20
+        let needed = CopySpace.neededBytes(forCopyOf: total) - min(total, alreadyCopied)
         let directory = DurableFiles.parent(of: job.target)
         guard let free = DurableFiles.freeBytes(on: [directory] + job.disks.map(\.place.path)), free < needed else { return }
-        missingBytes.withLock { $0 = needed }
+        announcedBytes.withLock { $0 = total }
         throw BastionError(
             .preconditionFailed, "could not clone: not enough free space in \"\(directory)\"",
             detail: "\(needed / 1_048_576) MiB needed, \(free / 1_048_576) MiB free",

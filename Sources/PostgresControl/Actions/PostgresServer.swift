@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Synchronization
 
 /// The PostgreSQL of this node: its facts, and the actions the core may ask for. Starting, stopping and promoting belong
@@ -80,7 +81,7 @@ package final class PostgresServer: Sendable {
         input.starts.begin()
         try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
         try PostmasterLock.disown("\(input.socketDirectory)/.s.PGSQL.\(input.port).lock", in: nil)
-        return try await worker.command(asStandby: asStandby)
+        return try await worker.parameters.command(asStandby: asStandby)
     }
 
     /// The server that somebody else started, to be adopted. Its configuration is learnt before anything is written to it:
@@ -89,14 +90,24 @@ package final class PostgresServer: Sendable {
         guard let pid = DataDirectory.postmasterPID(input.dataDirectory) else {
             throw BastionError(.failed, "no server runs in \"\(input.dataDirectory)\"")
         }
-        try await worker.learnRunning()
+        try await worker.adopter.learnRunning()
         return RunningServer(
             processID: pid, program: input.program("postgres"), dataDirectory: input.dataDirectory, port: input.port)
     }
 
     /// The end of the WAL in the data directory, whether or not the server runs. Changes nothing.
     package func endOfWAL() async throws(BastionError) -> WALPosition {
-        try await worker.endOfWAL(try await ControlData(directory: input.dataDirectory, input: input))
+        try await worker.inspector.endOfWAL(try await ControlData(directory: input.dataDirectory, input: input))
+    }
+
+    /// The steps that a clone would take now, or why it would be refused. Changes nothing.
+    package func planClone(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64?) async throws(BastionError) -> [String] {
+        let found: ReseedSurvey.Findings = try await worker.survey.findings(
+            source: source, slot: slot, keepOldSeconds: keepOldSeconds, id: DataIdentity.drawn().id.short)
+        do { return try found.plan().lines } catch {
+            let reasons: [String] = [error.message, error.detail, error.hint].compactMap(\.self)
+            return ["refuse the clone and leave the data as it is: " + reasons.joined(separator: "; ")]
+        }
     }
 
     /// From the next check on.
@@ -119,14 +130,16 @@ package final class PostgresServer: Sendable {
 
     /// Whether PostgreSQL would accept these values: name -> what is wrong. Nothing is changed.
     package func problems(of values: [String: String]) async throws(BastionError) -> [String: String] {
-        try await worker.problems(of: values)
+        try await worker.parameters.problems(of: values)
     }
 
     /// The running values of these settings.
-    package func settings(_ names: [String]) async throws(BastionError) -> [SettingFacts] { try await worker.settings(names) }
+    package func settings(_ names: [String]) async throws(BastionError) -> [SettingFacts] {
+        try await worker.parameters.settings(names)
+    }
 
     /// Refuses one that is in use.
-    package func dropSlot(_ name: String) async throws(BastionError) { try await worker.dropUnusedSlot(name) }
+    package func dropSlot(_ name: String) async throws(BastionError) { try await worker.slots.dropUnusedSlot(name) }
 
     /// nil until the roles were made here or the secrets were adopted.
     package func secrets() async throws(BastionError) -> PostgresSecrets? { try await worker.secrets() }
@@ -140,7 +153,7 @@ package final class PostgresServer: Sendable {
     }
 
     /// After the files of `PostgresSettingsInput.certificate` have changed.
-    package func readCertificateAgain() async throws(BastionError) { try await worker.readCertificateAgain() }
+    package func readCertificateAgain() async throws(BastionError) { try await worker.applier.readCertificateAgain() }
 
     /// Repeats what `setMemberAddresses` could not finish.
     package func admitMembers() async throws(BastionError) { try await worker.admitMembers() }

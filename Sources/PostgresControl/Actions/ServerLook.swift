@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Glibc
 
 /// What the agent wants to know beside the usual facts, so that a node that does not follow, or a primary whose commits wait, is
@@ -69,7 +70,7 @@ actor ServerLook {
 
     private func unarchived() -> String? {
         do {
-            guard let names = try DurableFiles.list(input.unarchivedWAL), !names.isEmpty else {
+            guard let names = try DurableFiles.list(input.unarchivedWAL)?.filter(ArchiveBacklog.isWALFile), !names.isEmpty else {
                 guard DurableFiles.exists(input.restoredMark) else { return nil }
                 return "this cluster was made from a backup and archives nothing yet: give it an archive of its own, "
                     + "or set archive_mode=off with `pgbastion pgconfig set`"

@@ -1,43 +1,50 @@
 import ClusterModel
 
-/// Carries out the actions of one server, one at a time.
-actor ServerWorker {
-    let input: PostgresSettingsInput
-    let programs: ProgramRunner
-    let reader: FactsReader
-    let store: SecretStore
-    /// For statements on a running server; facts have a session of their own.
-    let session: SQLSession
-    private(set) var members: [String]
-    /// The addresses that the running server has been told; nil: not known.
-    private var membersInForce: [String]?
-    /// Of the last settings; nil since the start of this process until there are any.
-    var enforcesTLS: Bool?
-    /// The operator's files as they were when our parts stood in them.
-    var kept: KeptConfiguration?
-    /// `synchronous_standby_names` as the running server has them from here; nil: not known.
-    var shownNames: String?
-    /// Archives what no archiver takes any more; nil: nothing is left (D46).
-    var archiving: Task<Void, Never>?
-    /// This server became the primary, and nobody has looked yet what its predecessor left to archive.
-    var inheritsArchive = false
+/// Dispatches the actions of one server to its components, one action at a time.
+actor ServerWorker: ServerComponent {
+    let server: LocalServer
+    let survey: ReseedSurvey
+    private let configuration: ConfigurationKeeper
+    let adopter: ConfigurationAdopter
+    let parameters: ParameterReader
+    let inspector: StoppedInspector
+    let slots: SlotKeeper
+    private let roles: RoleManager
+    private let timelines: TimelineReserver
+    private let replay: ReplayUnblocker
+    let applier: SettingsApplier
+    private let promotion: PromotionPreparer
+    private let initializer: DataInitializer
+    private let archiver: WALArchiver
+    private let rewinder: Rewinder
+    private let reseeder: Reseeder
     /// AG26: the copies of the primary's logical slots.
-    let slotCopies: LogicalSlotCopies
+    private let slotCopies: LogicalSlotCopies
     private var isTaken = false
     private var isLongJobRunning = false
     private var waiting: [CheckedContinuation<Void, Never>] = []
-    private let executor = QueueExecutor(label: "pgbastion.worker")
 
-    nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
 
     init(input: PostgresSettingsInput, programs: ProgramRunner, reader: FactsReader) {
-        self.input = input
-        self.programs = programs
-        self.reader = reader
-        store = SecretStore(input: input)
-        session = SQLSession(label: "actions") { LocalConnection.parameters(input) }
+        let session: SQLSession = SQLSession(label: "actions") { LocalConnection.parameters(input) }
+        server = LocalServer(input: input, programs: programs, reader: reader, session: session)
+        survey = ReseedSurvey(input: input)
         slotCopies = LogicalSlotCopies(input: input, reader: reader, session: session)
-        members = input.memberAddresses
+        configuration = ConfigurationKeeper(server: server)
+        adopter = ConfigurationAdopter(server: server)
+        parameters = ParameterReader(server: server)
+        inspector = StoppedInspector(server: server)
+        slots = SlotKeeper(server: server)
+        roles = RoleManager(server: server)
+        timelines = TimelineReserver(server: server)
+        replay = ReplayUnblocker(server: server)
+        applier = SettingsApplier(server: server, configuration: configuration, adopter: adopter, slotCopies: slotCopies)
+        promotion = PromotionPreparer(server: server, applier: applier, replay: replay)
+        initializer = DataInitializer(server: server, configuration: configuration)
+        archiver = WALArchiver(server: server, parameters: parameters, inspector: inspector)
+        rewinder = Rewinder(server: server, configuration: configuration, parameters: parameters, inspector: inspector, archiver: archiver)
+        reseeder = Reseeder(server: server, configuration: configuration, adopter: adopter, archiver: archiver, survey: survey)
     }
 
     func perform(_ action: PostgresAction, progress: @escaping @Sendable (JobReport) -> Void) async -> PostgresOutcome {
@@ -67,55 +74,59 @@ actor ServerWorker {
         _ action: PostgresAction, _ progress: @escaping @Sendable (JobReport) -> Void
     ) async throws(BastionError) -> PostgresOutcome {
         switch action {
-        case .initialize where input.restorePlan == nil: return try await initialize(JobReporter(kind: "none") { _ in })
+        case .initialize where input.restorePlan == nil: return try await initializer.initialize(JobReporter(kind: "none") { _ in })
         case .initialize:
-            return try await reporting("restore", progress) { reporter throws(BastionError) in try await self.initialize(reporter) }
+            return try await reporting("restore", progress) { reporter throws(BastionError) in
+                try await self.initializer.initialize(reporter)
+            }
         case .recover(let request):
-            return try await reporting("restore", progress) { reporter throws(BastionError) in try await self.recover(request, reporter) }
+            return try await reporting("restore", progress) { reporter throws(BastionError) in
+                try await self.initializer.recover(request, reporter)
+            }
         case .prepareStandby(let settings):
-            try await prepareStandby(settings)
-            try dropReservations()
-            keepArchiving()
-        case .prepareInPlaceStart(let settings): try await prepareInPlaceStart(settings)
+            try await applier.prepareStandby(settings)
+            try await timelines.dropReservations()
+            await archiver.keepArchiving()
+        case .prepareInPlaceStart(let settings): try await applier.prepareInPlaceStart(settings)
         case .applySettings(let settings):
-            try await applySettings(settings)
-            keepArchiving()
+            try await applier.applySettings(settings)
+            await archiver.keepArchiving()
         case .ensureRoles:
-            try await ensureRoles()
-            // Once for each new primary.
-            inheritsArchive = true
-            keepArchiving()
+            try await roles.ensureRoles()
+            await archiver.inheritArchive()
             try await slotCopies.clearLedger()
-        case .ensureSlots(let keep, let drop): try await ensureSlots(keep: keep, drop: drop)
+        case .ensureSlots(let keep, let drop):
+            try await slots.ensureSlots(keep: keep, drop: drop)
+            try await configuration.keepConfiguration()
         case .carrySlots(let primary, let slot):
-            let remote = remoteSession(primary, user: input.rewindUser)
+            let remote = SourceServer(endpoint: primary, input: input).session(user: input.rewindUser)
             return .carried(try await slotCopies.synchronize(with: primary.node, through: remote, feedbackSlot: slot, version: version()))
         case .copySlots(let primary, let names):
             try requireStopped()
-            try await slotCopies.copy(names, through: remoteSession(primary, user: input.rewindUser))
+            try await slotCopies.copy(names, through: SourceServer(endpoint: primary, input: input).session(user: input.rewindUser))
         case .dropCopies(let names): try await slotCopies.dropUnready(including: names, version: version())
         case .advanceSlots(let positions): try await slotCopies.advance(to: positions, version: version())
         case .leaveGap: try await WALGapWriter(session: session).extendGap()
-        case .keepSlots(let slots): try await keepSlots(slots)
+        case .keepSlots(let wanted): try await slots.keepSlots(wanted)
         case .moveSlots(let positions): try await PhysicalSlotMover(session: session).advance(to: positions)
-        case .stopReceiver(let settings): return .stoppedReceiving(try await stopReceiver(settings))
-        case .proveSynchronousWait(let settings): try await proveSynchronousWait(settings)
-        case .freeReplay(let resumes): await freeReplay(resumes: resumes)
-        case .awaitPromotion: await awaitPromotion()
-        case .checkpoint: try await checkpoint()
-        case .reserveTimeline(let timeline): try await reserveTimeline(timeline)
-        case .inspectStopped: return .inspected(try await inspectStopped())
+        case .stopReceiver(let settings): return .stoppedReceiving(try await promotion.stopReceiver(settings))
+        case .proveSynchronousWait(let settings): try await promotion.proveSynchronousWait(settings)
+        case .freeReplay(let resumes): await replay.freeReplay(resumes: resumes)
+        case .awaitPromotion: await replay.awaitPromotion()
+        case .checkpoint: try await promotion.checkpoint()
+        case .reserveTimeline(let timeline): try await timelines.reserveTimeline(timeline)
+        case .inspectStopped: return .inspected(try await inspector.inspectStopped())
         case .clone(let source, let slot, let keepOldSeconds):
             try await reporting("clone", progress) { reporter throws(BastionError) in
-                await self.archiveBeforeCopy(reporter)
-                try await self.clone(source, slot, keepOldSeconds, reporter)
+                await self.archiver.archiveBeforeCopy(reporter)
+                try await self.reseeder.clone(source: source, slot: slot, keepOldSeconds: keepOldSeconds, reporter: reporter)
             }
         case .rewind(let source):
             try await reporting("rewind", progress) { reporter throws(BastionError) in
-                try await self.rewind(source, reporter)
+                try await self.rewinder.rewind(source, reporter)
             }
         case .finishRejoin: try DurableFiles.remove(input.markerFile)
-        case .quarantine(let reason): try quarantine(reason)
+        case .quarantine(let reason): try await reseeder.quarantine(reason)
         }
         return .done
     }
@@ -135,73 +146,34 @@ actor ServerWorker {
         }
     }
 
-    // MARK: - What several actions need
-
-    func version() throws(BastionError) -> PostgresVersion {
-        guard let version = DataDirectory.version(input.dataDirectory) else {
-            throw BastionError(.preconditionFailed, "could not read the version of \"\(input.dataDirectory)\"")
-        }
-        return version
-    }
-
-    func layout() throws(BastionError) -> ConfigurationLayout {
-        ConfigurationLayout(input, major: try version().major)
-    }
-
-    func configuration(_ layout: ConfigurationLayout) -> LocalConfiguration {
-        var configuration = LocalConfiguration(input: input, layout: layout, members: members, enforcesTLS: enforcesTLS)
-        configuration.syncsSlots = DataDirectory.version(input.dataDirectory)?.syncsSlots ?? false
-        return configuration
-    }
-
-    /// Runs one batch of statements; `what` says in the error what could not be done.
-    @discardableResult
-    func query(_ batch: String, _ what: String, within limit: Duration = .seconds(5)) async throws(BastionError)
-        -> SQLTable
-    {
-        do {
-            return try await session.run(batch, within: limit).last ?? SQLTable()
-        } catch {
-            throw error.error("could not \(what)")
-        }
-    }
-
-    func requireStopped() throws(BastionError) {
-        guard !DataDirectory.hasPostmaster(input.dataDirectory) else {
-            throw BastionError(
-                .preconditionFailed, "cannot change \"\(input.dataDirectory)\": its server is running",
-                hint: "stop the server first")
-        }
-    }
-
     /// AG23: from now on these may connect with the service roles. Files that are not ours yet are left as they are.
     func setMembers(_ addresses: [String]) async throws(BastionError) {
-        members = addresses
+        await configuration.set(members: addresses)
         try await admitMembers()
     }
 
     /// Does nothing when the members' addresses are in force; repeated until they are.
     func admitMembers() async throws(BastionError) {
-        guard membersInForce != members else { return }
+        guard await !configuration.areMembersInForce else { return }
         await take()
         defer { release() }
-        let wanted = members
-        guard DataDirectory.version(input.dataDirectory) != nil else { return }
-        let configuration = configuration(try layout())
-        // A server starts with the rules of its time; files that are not ours wait for the first settings.
-        if try configuration.isInPlace {
-            try configuration.apply()
-            if DataDirectory.hasPostmaster(input.dataDirectory) {
-                try await query("SELECT pg_reload_conf()", "reload the access rules")
-            }
-        }
-        membersInForce = wanted
+        try await configuration.admitMembers()
     }
 
     func secrets() throws(BastionError) -> PostgresSecrets? { try store.load() }
     func adopt(_ secrets: PostgresSecrets) throws(BastionError) {
         try DurableFiles.makeDirectory(input.ownDirectory)
         try store.save(secrets)
+    }
+
+    static func literal(_ text: String) -> String {
+        let doubled = text.flatMap { $0 == "'" ? ["'", "'"] : [$0] }
+        // Without a backslash the meaning does not depend on standard_conforming_strings.
+        return "'" + String(doubled).filter { $0 != "\\" && $0 != "\0" } + "'"
+    }
+
+    static func identifier(_ text: String) -> String {
+        "\"" + String(text.flatMap { $0 == "\"" ? ["\"", "\""] : [$0] }) + "\""
     }
 
     private func take() async {

@@ -13,9 +13,9 @@ struct DataPlace: Sendable {
     /// Names in a fixed directory begin with it.
     static let inner: String = OwnedPath.innerPrefix
     /// A new server's directory that is complete; only a fixed place has one, and only for a moment.
-    static let madeName = inner + "made"
+    static let madeName = OwnedPath.madeName
     /// A new data directory while it is built; no operator would choose this name.
-    static let stagingName: String = "pgbastion-init"
+    static let stagingName: String = OwnedPath.stagingName
 
     init(_ configured: String) {
         path = DurableFiles.resolved(configured)
@@ -28,22 +28,19 @@ struct DataPlace: Sendable {
     func aside(_ name: String) -> String { isFixed ? path + "/" + DataPlace.inner + name : path + "." + name }
 
     /// Replaced data directories, oldest first.
-    func quarantined() throws(BastionError) -> [String] { try all("quarantine-", followedBy: /\d{8}T\d{6}Z(?:-\d+)?/) }
+    func quarantined() throws(BastionError) -> [String] { try all(for: .quarantine) }
 
     /// What an interrupted clone, restore or initdb left.
     func unfinishedCopies() throws(BastionError) -> [String] {
         let staged = [aside(DataPlace.stagingName), path + "/" + DataPlace.madeName].filter(DurableFiles.exists)
-        return try staged + all("clone-", followedBy: /[0-9a-f]{8}/)
+        return try staged + all(for: .clone)
     }
 
     /// Safety: only exact names count, since an operator's own directories may lie beside the data directory.
-    private func all(_ kind: String, followedBy suffix: Regex<Substring>) throws(BastionError) -> [String] {
+    private func all(for purpose: OwnedPath.Purpose) throws(BastionError) -> [String] {
         let (directory, prefix) =
-            isFixed ? (path, DataPlace.inner + kind) : (DurableFiles.parent(of: path), DurableFiles.name(of: path) + "." + kind)
-        return (try DurableFiles.list(directory) ?? []).filter {
-            $0.hasPrefix(prefix) && $0.dropFirst(prefix.count).wholeMatch(of: suffix) != nil
-        }
-        .map { directory + "/" + $0 }
+            isFixed ? (path, DataPlace.inner) : (DurableFiles.parent(of: path), DurableFiles.name(of: path) + ".")
+        return (try DurableFiles.list(directory) ?? []).filter { purpose.matches(name: $0, prefix: prefix) }.map { directory + "/" + $0 }
     }
 
     /// `quarantine-20260102T030405Z` of a path that `aside` made.

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Glibc
 
 /// Jobs of a former daemon that still work on the data directory. They end with it as a rule, by the broken pipe.
@@ -37,8 +38,8 @@ enum LeftoverPrograms {
     }
 
     private static func belongs(_ word: String, _ dataDirectory: String) -> Bool {
-        word == dataDirectory || word.hasPrefix(dataDirectory + ".clone-") || word == dataDirectory + "." + DataPlace.stagingName
-            || word.hasPrefix(dataDirectory + "/" + DataPlace.inner)
+        word == dataDirectory || OwnedPath.Purpose.clone.matches(name: word, prefix: dataDirectory + ".")
+            || word == dataDirectory + "." + DataPlace.stagingName || word.hasPrefix(dataDirectory + "/" + DataPlace.inner)
     }
 
     /// Texts that end with a zero; none of a process that is gone.

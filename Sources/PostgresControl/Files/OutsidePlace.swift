@@ -57,6 +57,12 @@ struct OutsidePlace: Sendable, Hashable {
         if isMounted { try DurableFiles.remove(link) } else { try DurableFiles.link(link, to: path) }
     }
 
+    /// The paths of what `dataDirectory` has here.
+    func contents(of dataDirectory: String) throws(BastionError) -> [String] {
+        let major: Int = DataDirectory.version(dataDirectory)?.major ?? 0
+        return (try DurableFiles.list(path) ?? []).filter { isContent($0, prefix: "PG_\(major)_") }.map { path + "/" + $0 }
+    }
+
     /// Servers of several versions may share the place of a tablespace.
     private func isContent(_ name: String, prefix: String) -> Bool {
         !DataPlace.isNothing(name) && (self.name == "pg_wal" || name.hasPrefix(prefix))

@@ -16,12 +16,18 @@ struct Quarantine: Sendable {
     private var place: DataPlace { DataPlace(input.dataDirectory) }
     private var policy: OldDataPolicy { OldDataPolicy(now: Int64(time(nil))) }
 
-    /// The `--keep-old` period of a clone. It outlasts a failed attempt, which the agent repeats without it.
-    func keepSeconds(requested: UInt64?, isRetry: Bool) throws(BastionError) -> UInt64? {
-        let file: String = input.ownDirectory + "/keep-old"
-        if requested == nil, isRetry { return try DurableFiles.read(file).flatMap { UInt64($0) } }
-        if let requested { try DurableFiles.write("\(requested)", to: file) } else { try DurableFiles.remove(file) }
-        return requested
+    private var requestFile: String { input.ownDirectory + "/keep-old" }
+
+    /// The `--keep-old` period of a clone. It outlasts a failed attempt, which the agent repeats without it. Permission to delete (0)
+    /// outlasts only an attempt that began.
+    func keepSeconds(requested: UInt64?, after former: JobMarker?) throws(BastionError) -> UInt64? {
+        if let requested { return requested }
+        let remembered: UInt64? = try DurableFiles.read(requestFile).flatMap { UInt64($0) }
+        return remembered != 0 || (former?.kind == .clone && former?.isComplete == false) ? remembered : nil
+    }
+
+    func remember(keepSeconds: UInt64?) throws(BastionError) {
+        if let keepSeconds { try DurableFiles.write("\(keepSeconds)", to: requestFile) } else { try DurableFiles.remove(requestFile) }
     }
 
     /// Moves the data directory aside, and returns its new path.
@@ -71,24 +77,6 @@ struct Quarantine: Sendable {
         return deleted
     }
 
-    /// For `--keep-old 0`, where the old and the new data share one disk.
-    ///
-    /// - Returns: false if even deleting the current data would not be enough; then nothing was deleted.
-    func deleteToFit(neededBytes: UInt64) throws(BastionError) -> Bool {
-        let root: String = place.path
-        let current: [String] = (try DurableFiles.list(root) ?? []).filter { !DataPlace.isNothing($0) }.map { root + "/" + $0 }
-        let currentBytes: UInt64 = current.filter { !MountPoints.isPoint($0) }.reduce(0) { $0 + DurableFiles.usedBytes($1) }
-        let old: [(data: OldData, bytes: UInt64)] = try entries().map { ($0, DurableFiles.usedBytes($0.path)) }
-        guard let free = DurableFiles.freeBytes(at: root),
-            let plan = policy.roomPlan(neededBytes: neededBytes, freeBytes: free, old: old, currentBytes: currentBytes)
-        else { return false }
-        let reason: String = "old data: --keep-old 0, and the disk has no room for both copies"
-        for data in plan.deletes { try delete(path: data.path, reason: reason) }
-        // Moved aside first, so that an interruption leaves no half data directory.
-        if plan.deletesCurrentData { try delete(path: try admitDataDirectory(), reason: reason) }
-        return true
-    }
-
     /// Old data that must stay, but lies where `pg_rewind` deletes unknown files: within its `--keep-old` period, or left to the operator.
     func retainedWithinDataDirectory() throws(BastionError) -> String? {
         let old: [OldData] = try entries()
@@ -106,7 +94,7 @@ struct Quarantine: Sendable {
         }
     }
 
-    private func entries() throws(BastionError) -> [OldData] {
+    func entries() throws(BastionError) -> [OldData] {
         try place.quarantined().map { (path: String) throws(BastionError) -> OldData in
             var status: stat = stat()
             // The change time is that of the rename.
@@ -117,7 +105,7 @@ struct Quarantine: Sendable {
     }
 
     /// Its WAL and tablespaces on other disks. They go only together with it: an operator may have renamed it in order to keep it.
-    private func parts(of old: String) throws(BastionError) -> [String] {
+    func parts(of old: String) throws(BastionError) -> [String] {
         let inUse: [OutsidePlace] = try OutsidePlace.all(of: place.path)
         let own: [OutsidePlace] = try OutsidePlace.all(of: old)
         let label: String = DataPlace.label(of: old)
@@ -131,7 +119,7 @@ struct Quarantine: Sendable {
         return parts.filter(DurableFiles.exists)
     }
 
-    private func delete(path: String, reason: String) throws(BastionError) {
+    func delete(path: String, reason: String) throws(BastionError) {
         for part in try parts(of: path) + [path] { try deleter.delete(generated: part, reason: reason) }
     }
 

@@ -19,15 +19,10 @@ struct CopyTool: Sendable {
     /// - Parameter owner: The data directory under which `LeftoverPrograms` finds the program.
     init(_ method: CopyMethod, into directory: String, input: PostgresSettingsInput, owner: String) async throws(BastionError) {
         postgres = ProgramRunner(binDirectory: input.binDirectory)
-        let printed = try await postgres.run("postgres", ["--version"], within: .seconds(10))
-        guard let version = PostgresVersion(programVersion: printed.text) else {
-            throw printed.error("could not read PostgreSQL's version")
-        }
+        let version: PostgresVersion = try await CopyTool.installedVersion(input: input)
         let environment = try ServerEnvironment.forCopy(input, major: version.major, owner: owner)
         let name = method.command.first ?? ""
-        let folders = (environment["PATH"] ?? "").split(separator: ":") + ["/usr/local/bin", "/usr/bin", "/bin"]
-        let candidates: [String] = name.hasPrefix("/") ? [name] : folders.map { "\($0)/\(name)" }
-        guard let path = candidates.first(where: { access($0, X_OK) == 0 }) else {
+        guard let path = CopyTool.locate(program: name, environment: environment) else {
             throw BastionError(
                 .invalidConfiguration, "could not find \"\(name)\", the program of method \"\(method.name)\"",
                 hint: "install it, or correct the method's command")
@@ -39,6 +34,29 @@ struct CopyTool: Sendable {
         values = input.placeholders(method, directory)
         program = DurableFiles.name(of: path)
         runner = ProgramRunner(binDirectory: DurableFiles.parent(of: path), environment: environment)
+    }
+
+    /// nil if the method's program is installed.
+    static func missingProgram(of method: CopyMethod, input: PostgresSettingsInput) async throws(BastionError) -> String? {
+        guard !method.isBaseBackup else { return access(input.program("pg_basebackup"), X_OK) == 0 ? nil : input.program("pg_basebackup") }
+        let major: Int = try await installedVersion(input: input).major
+        let environment: [String: String] = try ServerEnvironment.forCopy(input, major: major, owner: input.dataDirectory)
+        let name: String = method.command.first ?? ""
+        return locate(program: name, environment: environment) == nil ? name : nil
+    }
+
+    private static func installedVersion(input: PostgresSettingsInput) async throws(BastionError) -> PostgresVersion {
+        let printed = try await ProgramRunner(binDirectory: input.binDirectory).run("postgres", ["--version"], within: .seconds(10))
+        guard let version = PostgresVersion(programVersion: printed.text) else {
+            throw printed.error("could not read PostgreSQL's version")
+        }
+        return version
+    }
+
+    private static func locate(program name: String, environment: [String: String]) -> String? {
+        let folders = (environment["PATH"] ?? "").split(separator: ":") + ["/usr/local/bin", "/usr/bin", "/bin"]
+        let candidates: [String] = name.hasPrefix("/") ? [name] : folders.map { "\($0)/\(name)" }
+        return candidates.first { access($0, X_OK) == 0 }
     }
 
     /// Tells the program to restore a tablespace into `path`.

@@ -8,7 +8,7 @@ enum OperatorSettings {
 
     /// In a file, or by ALTER SYSTEM.
     static func decideAboutTLS(_ layout: ConfigurationLayout, _ input: PostgresSettingsInput) -> Bool {
-        [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].contains { mention(ServerWorker.encryptionNames, in: $0) }
+        [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].contains { mention(SettingsApplier.encryptionNames, in: $0) }
     }
 
     static func mention(_ names: Set<String>, in file: String) -> Bool { !entries(of: names, in: file).isEmpty }

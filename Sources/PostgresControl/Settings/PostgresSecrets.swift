@@ -44,7 +44,8 @@ struct SecretStore: Sendable {
     ///
     /// - Parameter forReceiver: false empties the passfile of `primary_conninfo`: whatever still starts a receiver with an
     ///   old setting cannot log in any more (SE3).
-    func writePassfiles(forReceiver: Bool, lasting: Bool = true) throws(BastionError) {
+    /// - Parameter forReceiver: nil leaves the receiver's file as it is.
+    func writePassfiles(forReceiver: Bool?, lasting: Bool = true) throws(BastionError) {
         guard let secrets = try load() else { return }
         let text = """
             *:*:*:\(input.replicationUser):\(secrets.replicationPassword)
@@ -52,6 +53,7 @@ struct SecretStore: Sendable {
 
             """
         try DurableFiles.update(text, at: input.jobPassfile, lasting: lasting)
+        guard let forReceiver else { return }
         try DurableFiles.update(forReceiver ? text : "# pledged: no upstream\n", at: input.passfile, lasting: lasting)
     }
 }

@@ -1,7 +1,12 @@
 import ClusterModel
 
 /// AG9: numbers of timelines that promotions elsewhere used up.
-extension ServerWorker {
+actor TimelineReserver: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
     /// PostgreSQL takes the first number without a history file. The files say that these branches have nothing to do with
     /// ours: a running standby passes over them, one that starts does not.
     func reserveTimeline(_ timeline: TimelineID) async throws(BastionError) {

@@ -1,7 +1,26 @@
 import ClusterModel
 import Glibc
 
-extension ServerWorker {
+/// Runs `pg_rewind`, after saving what it would overwrite.
+actor Rewinder: ServerComponent {
+    let server: LocalServer
+    private let configuration: ConfigurationKeeper
+    private let parameters: ParameterReader
+    private let inspector: StoppedInspector
+    private let archiver: WALArchiver
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(
+        server: LocalServer, configuration: ConfigurationKeeper, parameters: ParameterReader, inspector: StoppedInspector,
+        archiver: WALArchiver
+    ) {
+        self.server = server
+        self.configuration = configuration
+        self.parameters = parameters
+        self.inspector = inspector
+        self.archiver = archiver
+    }
+
     /// The procedure of AG19. After a failure the marker stays and the directory must not be started (D48).
     func rewind(_ source: PostgresEndpoint, _ reporter: JobReporter) async throws(BastionError) {
         try requireStopped()
@@ -27,7 +46,7 @@ extension ServerWorker {
         try marker.write(input.markerFile)
         try identity.write(input.dataIDFile)
         try store.writePassfiles(forReceiver: false)
-        try await archiveReadySegments(reporter)
+        try await archiver.archiveReadySegments(reporter)
         try await exportLostWAL(source)
         try localFiles.save(beforeRewind: true)
         // Single-user recovery of an unclean directory refuses to run with this file.
@@ -36,7 +55,7 @@ extension ServerWorker {
         try await runRewind(source, layout, version, reporter)
         try localFiles.restoreAfterRewind()
         try removeCopiedSlots()
-        try configuration(layout).apply()
+        try await configuration.apply(layout: layout)
         try DurableFiles.write("", to: input.standbySignal)
         try DurableFiles.flushDirectory(input.dataDirectory)
         try rebindIdentity(identity)
@@ -52,7 +71,7 @@ extension ServerWorker {
         guard let state = await reader.controlData()?.file.state, state != .shutDown, state != .shutDownInRecovery else { return }
         reporter.read("recovering the data directory")
         try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
-        let arguments = ["--single", "-F"] + (try await command(asStandby: true)).arguments + ["template1"]
+        let arguments = ["--single", "-F"] + (try await parameters.command(asStandby: true)).arguments + ["template1"]
         let result = try await programs.run("postgres", arguments)
         guard result.succeeded else { throw result.error("could not recover \"\(input.dataDirectory)\" for the rewind") }
     }
@@ -60,7 +79,7 @@ extension ServerWorker {
     private func runRewind(
         _ source: PostgresEndpoint, _ layout: ConfigurationLayout, _ version: PostgresVersion, _ reporter: JobReporter
     ) async throws(BastionError) {
-        let sourceDatabase: String = await database(on: source)
+        let sourceDatabase: String = await SourceServer(endpoint: source, input: input).database()
         let connection = ConnectionText.text(
             source, user: input.rewindUser, passfile: input.jobPassfile, input,
             extra: [
@@ -79,15 +98,6 @@ extension ServerWorker {
         }
     }
 
-    /// What the configuration of the stopped server says of one setting.
-    func configured(_ name: String, _ layout: ConfigurationLayout) async throws(BastionError) -> String {
-        let result = try await programs.run(
-            "postgres", ["-C", name, "-D", input.dataDirectory, "-c", "config_file=\(layout.configFile)"],
-            within: .seconds(10))
-        guard result.succeeded else { throw result.error("could not read setting \"\(name)\"") }
-        return result.value
-    }
-
     private func removeCopiedSlots() throws(BastionError) {
         for name in try DurableFiles.list(input.dataDirectory + "/pg_replslot") ?? [] {
             try TreeDeleter(input).delete(slot: name, dataDirectory: input.dataDirectory, reason: "a slot from before the rewind")
@@ -99,6 +109,28 @@ extension ServerWorker {
         var bound = identity
         bound.inode = FileStamp(input.dataDirectory)?.inode
         try bound.write(input.dataIDFile)
+    }
+
+    /// Copies the WAL that the rewind will lose to `<data_dir>.lost-<time>`, for `salvage`.
+    private func exportLostWAL(_ source: PostgresEndpoint) async throws(BastionError) {
+        let stopped = try await inspector.inspectStopped()
+        let bytes = await reader.controlData()?.segmentBytes ?? 16_777_216
+        let theirs = try await SourceServer(endpoint: source, input: input).history()
+        let fork = TimelineFork.find(
+            stopped.history, stopped.end.timeline, theirs.history, theirs.timeline)
+        guard let fork, stopped.end.lsn > fork.lsn else { return }
+        let names = (try DurableFiles.list(input.walDirectory) ?? []).filter { name in
+            if let timeline = TimelineHistoryFile.timeline(ofFile: name) { return timeline >= fork.timeline }
+            guard let segment = WALSegment(name: name, segmentBytes: bytes), segment.timeline >= fork.timeline else {
+                return false
+            }
+            return segment.number >= fork.lsn.rawValue / bytes && segment.number <= stopped.end.lsn.rawValue / bytes
+        }
+        let target = DataPlace(input.dataDirectory).lostWAL("lost-" + input.timestamp(), ownDirectory: input.ownDirectory)
+        try DurableFiles.makeDirectory(target)
+        for name in names { try DurableFiles.copy(input.walDirectory + "/" + name, to: target + "/" + name) }
+        let note = "timeline \(stopped.end.timeline), from \(fork.lsn) to \(stopped.end.lsn)\n"
+        try DurableFiles.write(note, to: target + "/pgbastion.lost")
     }
 }
 

@@ -1,25 +1,55 @@
 import ClusterModel
 
-/// Copies by a program of the operator (`postgresql.clone.methods`), made beside the data directory like a base backup, and judged
-/// before they take its place.
-extension ServerWorker {
-    /// The method whose copy never came to stream is passed over once: the next one may do better.
-    func methods(after former: JobMarker?) -> [CopyMethod] {
-        let all = CopyMethod.order(input.copyMethods)
-        guard let former, former.isComplete, let method = former.method else { return all }
-        let rest = all.drop { $0.name != method }.dropFirst()
-        return rest.isEmpty ? all : Array(rest)
+/// Makes a copy beside the data directory, by `pg_basebackup` or a program of the operator, and validates the latter's.
+actor CloneCopier: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
+    /// A failed copy is deleted.
+    func copy(job: CloneJob, by method: CopyMethod, watcher: CloneWatcher, reporter: JobReporter) async throws(BastionError) {
+        do {
+            if method.isBaseBackup { try await baseBackup(job, watcher) } else { try await fill(job, by: method, watcher, reporter) }
+        } catch {
+            try job.deleteCopy(with: TreeDeleter(input))
+            throw error
+        }
     }
 
-    func fill(
+    private func baseBackup(_ job: CloneJob, _ watcher: CloneWatcher) async throws(BastionError) {
+        let source = job.source
+        let connection = ConnectionText.text(
+            source, user: input.replicationUser, passfile: input.jobPassfile, input,
+            extra: [("options", SessionOptions.anywhere), ("application_name", "pgbastion_clone")])
+        var arguments = [
+            "-D", job.target, "-d", connection, "-X", "stream", "--checkpoint=fast", "-P", "-w", "-l", "pgbastion clone",
+        ]
+        if let slot = job.slot { arguments += ["-S", slot] }
+        if let rate = input.cloneMaxRate { arguments.append("--max-rate=\(rate)") }
+        for disk in job.disks {
+            if let there = disk.sourcePath {
+                arguments += ["-T", "\(ClonePlace.escaped(there))=\(ClonePlace.escaped(disk.copy))"]
+            } else {
+                arguments.append("--waldir=\(disk.copy)")
+            }
+        }
+        let result = try await programs.run("pg_basebackup", arguments, passfile: input.jobPassfile) {
+            line throws(BastionError) in try watcher.read(line)
+        }
+        let place = source.isOutside ? "\(source.host):\(source.port)" : "\"\(source.node)\""
+        guard result.succeeded else { throw result.error("could not clone from \(place)") }
+    }
+
+    private func fill(
         _ job: CloneJob, by method: CopyMethod, _ watcher: CloneWatcher, _ reporter: JobReporter
     ) async throws(BastionError) {
         var tool = try await CopyTool(method, into: job.target, input: input, owner: input.dataDirectory)
-        let source = try await sourceHistory(job.source)
+        let source = try await SourceServer(endpoint: job.source, input: input).history()
         tool.values[.host] = [job.source.host]
         tool.values[.port] = ["\(job.source.port)"]
         try await mapTablespaces(of: job, for: &tool)
-        if let size = await size(of: job.source) { try watcher.expect(size) }
+        if let bytes = job.copyBytes { reporter.noteTotal(bytes) }
         try await tool.run(reporter: reporter) { watcher.mayGoOn() }
         for disk in job.disks { try arrange(disk, tool) }
         let control = try await tool.validate(systemIdentifier: source.system)
@@ -32,17 +62,6 @@ extension ServerWorker {
                 .failed, "method \"\(method.name)\" delivered data of a branch that the cluster has left",
                 detail: "timeline \(control.timeline) at \(control.checkpointLSN)", hint: "make a new backup")
         }
-    }
-
-    /// What the databases take on the source; nil when it does not say.
-    private func size(of source: PostgresEndpoint) async -> UInt64? {
-        guard !source.isOutside else { return nil }
-        let session = remoteSession(source, user: input.rewindUser)
-        let question = "SELECT sum(pg_database_size(oid)) FROM pg_database WHERE has_database_privilege(oid, 'CONNECT')"
-        var size: UInt64?
-        do { size = try await session.run(question, within: .seconds(10)).first?.value.flatMap { UInt64($0) } } catch { size = nil }
-        await session.close()
-        return size
     }
 
     /// Every tablespace of the backup goes to a new directory, never over the data that the copy is to replace.

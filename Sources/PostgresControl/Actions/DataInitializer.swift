@@ -1,6 +1,16 @@
 import ClusterModel
 
-extension ServerWorker {
+/// Creates the first data directory, by initdb or from a backup.
+actor DataInitializer: ServerComponent {
+    let server: LocalServer
+    private let configuration: ConfigurationKeeper
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer, configuration: ConfigurationKeeper) {
+        self.server = server
+        self.configuration = configuration
+    }
+
     /// AG4: initdb, or a backup (`postgresql.bootstrap`), into a directory beside the final one, which then gets its name at once. A data
     /// directory that is there already is kept.
     func initialize(_ reporter: JobReporter) async throws(BastionError) -> PostgresOutcome {
@@ -44,18 +54,9 @@ extension ServerWorker {
         guard result.succeeded else { throw result.error("could not initialise \"\(input.dataDirectory)\"") }
         let major = DataDirectory.version(temporary)?.major ?? 0
         let layout = ConfigurationLayout(input, major: major, copy: temporary)
-        try includeOwnSettings(layout)
+        try await configuration.createSettingsFile()
+        try await configuration.apply(layout: layout)
         try admitClients(layout.hbaFile)
-    }
-
-    func includeOwnSettings(_ layout: ConfigurationLayout) throws(BastionError) {
-        try createSettingsFile()
-        try configuration(layout).apply()
-    }
-
-    /// PostgreSQL rejects a configuration whose included file is missing.
-    func createSettingsFile() throws(BastionError) {
-        if !DurableFiles.exists(input.settingsFile) { try DurableFiles.write("# not set up yet\n", to: input.settingsFile) }
     }
 
     /// initdb admits clients of this machine only, but they come through the proxies of other nodes. Only a cluster that we

@@ -1,7 +1,12 @@
 import ClusterModel
 
 /// Managed parameters of the cluster: checking values, reading what runs, and those that only the command line carries.
-extension ServerWorker {
+actor ParameterReader: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
     /// PostgreSQL's own check of each value, without touching the running server: `postgres -C` parses its settings and ends.
     ///
     /// - Returns: Name -> PostgreSQL's words.
@@ -19,7 +24,7 @@ extension ServerWorker {
                 "postgres",
                 ["-C", name, "-D", input.dataDirectory, "-c", "config_file=\(layout.configFile)"] + given
                     + ["-c", "log_min_messages=warning", "-c", "lc_messages=C"], within: .seconds(20))
-            if !result.succeeded { problems[name] = ServerWorker.reason(result) }
+            if !result.succeeded { problems[name] = ParameterReader.reason(result) }
         }
         return problems
     }
@@ -48,19 +53,6 @@ extension ServerWorker {
             guard let name = row[0], let value = row[1] else { return nil }
             return SettingFacts(name: name, value: value, fileValue: row[3], pendingRestart: row[2] == "t")
         }
-    }
-
-    /// Only one that nobody uses: PostgreSQL refuses an active one.
-    func dropUnusedSlot(_ name: String) async throws(BastionError) {
-        let known = try await query(
-            "SELECT active FROM pg_replication_slots WHERE slot_name = \(ServerWorker.literal(name))", "look for the slot")
-        guard let row = known.rows.first else { throw BastionError(.notFound, "slot \"\(name)\" does not exist on this node") }
-        guard row[0] != "t" else {
-            throw BastionError(
-                .preconditionFailed, "refused: slot \"\(name)\" is in use", detail: "check slot.inactive. Nothing was changed",
-                checks: [FailedCheck(id: "slot.inactive", actual: "active", expected: "inactive")])
-        }
-        try await query("SELECT pg_drop_replication_slot(\(ServerWorker.literal(name)))", "drop the slot")
     }
 
     /// With everything that only the command line carries.

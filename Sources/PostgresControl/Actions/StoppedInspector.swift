@@ -1,6 +1,12 @@
 import ClusterModel
 
-extension ServerWorker {
+/// Reads the control file and the WAL without starting the server.
+actor StoppedInspector: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
     /// AG18: what the files of the stopped server say. Crash recovery is not started.
     func inspectStopped() async throws(BastionError) -> StoppedServer {
         try requireStopped()

@@ -1,7 +1,12 @@
 import ClusterModel
 
 /// AG17: a server or a data directory that was there before pgbastion.
-extension ServerWorker {
+actor ConfigurationAdopter: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
     /// From the running server, which knows best.
     func learnRunning() async throws(BastionError) {
         let names = AdoptedConfiguration.names(major: try version().major) + ["config_file", "hba_file", "ident_file"]

@@ -1,15 +1,32 @@
 import ClusterModel
 
-extension ServerWorker {
+/// Writes the managed settings, and verifies that the server has applied them.
+actor SettingsApplier: ServerComponent {
+    let server: LocalServer
+    private let configuration: ConfigurationKeeper
+    private let adopter: ConfigurationAdopter
+    private let slotCopies: LogicalSlotCopies
+    /// `synchronous_standby_names` as the running server has them from here; nil: not known.
+    private var shownNames: String?
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer, configuration: ConfigurationKeeper, adopter: ConfigurationAdopter, slotCopies: LogicalSlotCopies) {
+        self.server = server
+        self.configuration = configuration
+        self.adopter = adopter
+        self.slotCopies = slotCopies
+    }
+
     /// AG14: the server is stopped; its next start is as a standby.
     func prepareStandby(_ settings: ManagedSettings) async throws(BastionError) {
         try requireStopped()
         try requireRecovered()
         if let upstream = settings.upstream {
-            try await sortFormerSlots(keepsCopies: settings.carriesSlots == true && !upstream.isOutside)
+            let keepsCopies: Bool = settings.carriesSlots == true && !upstream.isOutside
+            try await slotCopies.deleteSlotsAfterDemotion(keepsCopies: keepsCopies, version: try version())
         }
         let layout = try layout()
-        try await learnStopped(layout, dataDirectory: input.dataDirectory)
+        try await adopter.learnStopped(layout, dataDirectory: input.dataDirectory)
         try await writeWhileStopped(settings)
         try DurableFiles.update("", at: input.standbySignal)
         try DurableFiles.flushDirectory(input.dataDirectory)
@@ -82,13 +99,13 @@ extension ServerWorker {
             resolved.database = await databaseInUse(upstream: upstream)
         }
         let file = SettingsFile(settings, input: resolved, version: try version(), own: own)
-        enforcesTLS = settings.enforcesTLS == true
+        await configuration.set(enforcesTLS: settings.enforcesTLS == true)
         // Closed first and opened last: no moment with a password and without the settings that belong to it.
         if settings.upstream == nil { try store.writePassfiles(forReceiver: false, lasting: lasting) }
         try DurableFiles.update(file.text, at: input.settingsFile, lasting: lasting)
         try CommandLineFile.write(settings.parameters, input)
         if settings.parameters["archive_mode"] != nil { try DurableFiles.remove(input.restoredMark) }
-        try configuration(try layout()).apply()
+        try await configuration.apply(layout: try layout())
         if settings.upstream != nil { try store.writePassfiles(forReceiver: true, lasting: lasting) }
         return file
     }
@@ -96,7 +113,9 @@ extension ServerWorker {
     /// For `primary_conninfo`, which has no fallback. A running replica has the same databases as its upstream.
     private func databaseInUse(upstream: PostgresEndpoint) async -> String {
         guard input.database != DatabaseChoice.standard else { return input.database }
-        guard DataDirectory.hasPostmaster(input.dataDirectory) else { return await database(on: upstream) }
+        guard DataDirectory.hasPostmaster(input.dataDirectory) else {
+            return await SourceServer(endpoint: upstream, input: input).database()
+        }
         do {
             return try await query("SELECT current_database()", "ask for the database").value ?? input.database
         } catch {
@@ -187,8 +206,32 @@ extension ServerWorker {
             hint: "compare with the view pg_file_settings")
     }
 
-    /// A cancelled wait ends early; the loop around it has its own end.
-    func pause(_ duration: Duration) async {
-        do { try await Task.sleep(for: duration) } catch { return }
+    /// The first checkpoint after a promotion would remove the segments that `WALArchiver` is about to look for.
+    private func keptForArchive(_ settings: ManagedSettings) throws(BastionError) -> [String: String] {
+        let command = settings.parameters["restore_command"] ?? input.methodRestoreCommand ?? ""
+        guard !command.isEmpty, !OperatorSettings.mention(["wal_keep_size"], in: try layout().configFile) else { return [:] }
+        return ["wal_keep_size": "128MB"]
+    }
+
+    static let encryptionNames: Set<String> = ["ssl", "ssl_cert_file", "ssl_key_file"]
+
+    /// What turns it on with the node's own certificate; nothing where somebody decided about it, in a file or for the whole cluster,
+    /// and where the server could not start with it.
+    private func encryptionSettings(_ settings: ManagedSettings) async throws(BastionError) -> [String: String] {
+        guard let own = input.certificate, DurableFiles.exists(own.certificate), DurableFiles.exists(own.key) else { return [:] }
+        let layout = try layout()
+        guard SettingsApplier.encryptionNames.isDisjoint(with: settings.parameters.keys),
+            !OperatorSettings.decideAboutTLS(layout, input)
+        else { return [:] }
+        // A server that was built without OpenSSL does not start with it.
+        let usable = await input.parameters.usable(
+            ["ssl": "on"], by: programs, input.dataDirectory, major: try version().major, checksValues: true)
+        return usable.isEmpty ? [:] : ["ssl": "on", "ssl_cert_file": own.certificate, "ssl_key_file": own.key]
+    }
+
+    /// After the certificate was renewed. A server that does not run reads it when it starts.
+    func readCertificateAgain() async throws(BastionError) {
+        guard DataDirectory.hasPostmaster(input.dataDirectory) else { return }
+        try await query("SELECT pg_reload_conf()", "have the server read its new certificate")
     }
 }

@@ -1,6 +1,12 @@
 import ClusterModel
 
-extension ServerWorker {
+/// The service roles and their privileges.
+actor RoleManager: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
     /// AG23: makes the replication and the rewind role, and gives them our passwords as SCRAM verifiers.
     func ensureRoles() async throws(BastionError) {
         // Privileges are granted per database, and the session may still be in a fallback database.
@@ -75,15 +81,5 @@ extension ServerWorker {
                 "GRANT EXECUTE ON FUNCTION pg_catalog.\(function) TO \(ServerWorker.identifier(input.rewindUser))",
                 "grant role \"\(input.rewindUser)\" what pg_rewind needs")
         }
-    }
-
-    static func literal(_ text: String) -> String {
-        let doubled = text.flatMap { $0 == "'" ? ["'", "'"] : [$0] }
-        // Without a backslash the meaning does not depend on standard_conforming_strings.
-        return "'" + String(doubled).filter { $0 != "\\" && $0 != "\0" } + "'"
-    }
-
-    static func identifier(_ text: String) -> String {
-        "\"" + String(text.flatMap { $0 == "\"" ? ["\"", "\""] : [$0] }) + "\""
     }
 }

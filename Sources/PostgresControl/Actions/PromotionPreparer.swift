@@ -1,7 +1,19 @@
 import ClusterModel
 import Glibc
 
-extension ServerWorker {
+/// The steps around a promotion that need a running server.
+actor PromotionPreparer: ServerComponent {
+    let server: LocalServer
+    private let applier: SettingsApplier
+    private let replay: ReplayUnblocker
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer, applier: SettingsApplier, replay: ReplayUnblocker) {
+        self.server = server
+        self.applier = applier
+        self.replay = replay
+    }
+
     /// Safety: SE3. After this returned, nothing reaches this replica any more: no receiver runs, and none that would still
     /// be started by an old setting could log in, because the passfile is empty since before the reload.
     func stopReceiver(_ settings: ManagedSettings) async throws(BastionError) -> ReceivedPosition {
@@ -11,7 +23,7 @@ extension ServerWorker {
         guard try version().upstreamIsReloadable else {
             throw BastionError(.preconditionFailed, "cannot stop the receiver of this version without a restart")
         }
-        try await applySettings(settings)
+        try await applier.applySettings(settings)
         try await endReceiver()
         try await awaitLocalReplay()
         return try await receivedPosition()
@@ -64,7 +76,7 @@ extension ServerWorker {
                     .timeout, "could not learn the received position", detail: "local WAL is still being replayed after 60 s")
             }
             if event == "RecoveryPause" { try await requireSufficientSettings() }
-            if patience.isOver { await freeReplay(resumes: false) }
+            if patience.isOver { await replay.freeReplay(resumes: false) }
             if quiet < 2 { await pause(.milliseconds(10)) }
         }
     }
@@ -98,7 +110,7 @@ extension ServerWorker {
 
     /// SE9: a new session showing the setting does not prove that commits wait, since the checkpointer publishes it.
     func proveSynchronousWait(_ settings: ManagedSettings) async throws(BastionError) {
-        guard !settings.synchronousStandbyNames.isEmpty else { return try await applySettings(settings) }
+        guard !settings.synchronousStandbyNames.isEmpty else { return try await applier.applySettings(settings) }
         var waiting = settings
         waiting.synchronousStandbyNames = SettingsFile.placeholder
         let input = self.input
@@ -108,18 +120,18 @@ extension ServerWorker {
             return parameters
         }
         do {
-            try await applySettings(waiting)
+            try await applier.applySettings(waiting)
             try await observeWait(prober)
         } catch {
             // The placeholder must not stay: every commit would wait. Nor may the wanted names stand there unproven: with
             // none a later try begins anew.
             var without = settings
             without.synchronousStandbyNames = ""
-            try await applySettings(without)
+            try await applier.applySettings(without)
             await prober.close()
             throw error
         }
-        try await applySettings(settings)
+        try await applier.applySettings(settings)
         // The probe's commit is local and durable; whether a standby confirms it does not matter.
         await prober.close()
     }

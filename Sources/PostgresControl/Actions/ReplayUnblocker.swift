@@ -1,7 +1,12 @@
 import ClusterModel
 
 /// What holds replay up on a server that is to become the primary: its promotion waits for the last record.
-extension ServerWorker {
+actor ReplayUnblocker: ServerComponent {
+    let server: LocalServer
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer) { self.server = server }
+
     /// Ends the sessions that the startup process waits for, which by default may take 30 s and need not end at all, and lets a
     /// paused replay go on.
     ///
@@ -11,12 +16,12 @@ extension ServerWorker {
         let deadline = Deadline.after(.seconds(2))
         while !deadline.isOver {
             do {
-                let state = try await session.run(ServerWorker.replayState, within: .seconds(1)).last?.rows.first
+                let state = try await session.run(ReplayUnblocker.replayState, within: .seconds(1)).last?.rows.first
                 let isPaused = resumes && state?[0] == "t"
                 guard let state, isPaused || state[1] != nil else { return }
                 if isPaused { _ = try await session.run("SELECT pg_wal_replay_resume()", within: .seconds(1)) }
                 if let kind = state[1] {
-                    let blockers = kind == "Lock" ? ServerWorker.endLockHolders : ServerWorker.endOldestSnapshots
+                    let blockers = kind == "Lock" ? ReplayUnblocker.endLockHolders : ReplayUnblocker.endOldestSnapshots
                     _ = try await session.run(blockers, within: .seconds(1))
                     await pause(.milliseconds(10))
                     // It sleeps for up to 1 s between two looks at a conflict; any signal ends the sleep.

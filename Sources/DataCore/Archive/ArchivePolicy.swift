@@ -1,0 +1,38 @@
+/// D46: what pgbastion does with WAL that waits for the archive, given the server's settings.
+package struct ArchivePolicy: Sendable {
+    package enum Route: Sendable, Hashable {
+        /// The server does not archive.
+        case nowhere
+        /// Only a running server can call the module, so the files are set aside.
+        case library
+        case command(String)
+    }
+
+    package let route: Route
+    private let mode: String
+
+    /// The values of `archive_mode`, `archive_command` and `archive_library`.
+    package init(mode: String, command: String, library: String) {
+        self.mode = mode
+        if mode == "off" {
+            route = .nowhere
+        } else if !library.isEmpty {
+            route = .library
+        } else {
+            route = command.isEmpty || command == "(disabled)" ? .nowhere : .command(command)
+        }
+    }
+
+    /// Whether no archiver takes the `.ready` files of a running server. With `always` a standby has its own.
+    package func isBacklogOrphaned(onStandby: Bool) -> Bool { onStandby && mode == "on" }
+}
+
+/// What the archive has under the name of a local file.
+package enum ArchiveLookupResult: Sendable {
+    case same, other, nothing
+    /// There is no `restore_command`.
+    case unknown
+
+    /// After `archive_command` failed, as many do for a file that is there already.
+    package var allowsDeletingLocalFile: Bool { self == .same }
+}

@@ -1,0 +1,188 @@
+import ClusterModel
+import DataCore
+
+/// Replaces the data directory by a copy. It executes a `ReseedPlan`, and deletes only what the plan names.
+actor Reseeder: ServerComponent {
+    let server: LocalServer
+    private let configuration: ConfigurationKeeper
+    private let adopter: ConfigurationAdopter
+    private let archiver: WALArchiver
+    private let survey: ReseedSurvey
+    nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
+
+    init(
+        server: LocalServer, configuration: ConfigurationKeeper, adopter: ConfigurationAdopter, archiver: WALArchiver, survey: ReseedSurvey
+    ) {
+        self.server = server
+        self.configuration = configuration
+        self.adopter = adopter
+        self.archiver = archiver
+        self.survey = survey
+    }
+
+    /// AG16. Nothing is marked or deleted until the plan stands, so after a refusal the old data can be started again.
+    func clone(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64?, reporter: JobReporter) async throws(BastionError) {
+        try requireStopped()
+        try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+        try DataPlace(input.dataDirectory).requireRights()
+        let former: JobMarker? = try JobMarker.read(input.markerFile)
+        try Quarantine(input).remember(keepSeconds: try Quarantine(input).keepSeconds(requested: keepOldSeconds, after: former))
+        try requirePasswords(for: source)
+        try store.writePassfiles(forReceiver: nil)
+        let identity: DataIdentity = DataIdentity.drawn()
+        var found: ReseedSurvey.Findings = try await survey.findings(
+            source: source, slot: slot, keepOldSeconds: keepOldSeconds, id: identity.id.short)
+        let plan: ReseedPlan = try found.plan()
+        if source.isOutside, let slot { try await SourceServer(endpoint: source, input: input).create(slot: slot) }
+
+        if former?.isComplete != false { try LocalFiles(input).deleteSaved() }
+        var marker: JobMarker = JobMarker(kind: .clone, id: identity.id.short, isComplete: false)
+        try marker.write(input.markerFile)
+        try identity.write(input.dataIDFile)
+        try store.writePassfiles(forReceiver: false)
+        // If the last copy never streamed, the node's own files may be why.
+        found.job.keepsLocalFiles = former?.kind != .clone || former?.isComplete == false
+        for method in found.facts.methods {
+            guard let program = method.missingProgram else { continue }
+            reporter.gaveUp(method.name, BastionError(.invalidConfiguration, "could not find \"\(program)\""))
+        }
+        let method: CopyMethod? = try await executeOrReplan(plan: plan, found: found, reporter: reporter)
+        try LocalFiles(input).deleteSaved()
+        try DurableFiles.remove(input.recoveredPointFile)
+        try Quarantine(input).remember(keepSeconds: nil)
+        marker.isComplete = true
+        marker.method = method?.isBaseBackup == false ? method?.name : nil
+        try marker.write(input.markerFile)
+    }
+
+    /// D49: nothing is wiped; the directory gets another name and keeps the reason beside its files.
+    func quarantine(_ reason: String) throws(BastionError) {
+        try requireStopped()
+        try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+        if DataDirectory.state(input.dataDirectory) == .present {
+            let target = try Quarantine(input).admitDataDirectory()
+            try DurableFiles.write(reason + "\n", to: target + "/pgbastion.quarantine")
+        }
+        try DurableFiles.remove(input.markerFile)
+    }
+
+    /// Nobody can hand us the passwords of another cluster.
+    private func requirePasswords(for source: PostgresEndpoint) throws(BastionError) {
+        guard source.isOutside, try store.load() == nil else { return }
+        throw BastionError(
+            .preconditionFailed,
+            "cannot clone from \(source.host):\(source.port): the password of its role \"\(input.replicationUser)\" is not known",
+            hint: "copy its secrets.json to \(input.secretsFile)")
+    }
+
+    /// `pg_basebackup` may announce more than the source told, and another cluster tells nothing. Then the plan is made once more.
+    private func executeOrReplan(plan: ReseedPlan, found: ReseedSurvey.Findings, reporter: JobReporter) async throws(BastionError)
+        -> CopyMethod?
+    {
+        let watcher: CloneWatcher = CloneWatcher(found.job, reporter: reporter)
+        do {
+            return try await execute(plan: plan, found: found, watcher: watcher, reporter: reporter)
+        } catch {
+            guard let bytes = watcher.unfitBytes else { throw error }
+            let second: ReseedPlan = try await survey.remeasured(found, copyBytes: bytes).plan()
+            guard second.deletesData else { throw error }
+            return try await execute(plan: second, found: found, watcher: CloneWatcher(found.job, reporter: reporter), reporter: reporter)
+        }
+    }
+
+    /// - Returns: The method that made the copy.
+    private func execute(
+        plan: ReseedPlan, found: ReseedSurvey.Findings, watcher: CloneWatcher, reporter: JobReporter
+    ) async throws(BastionError) -> CopyMethod? {
+        let job: CloneJob = found.job
+        let place: DataPlace = DataPlace(input.dataDirectory)
+        let quarantine: Quarantine = Quarantine(input)
+        let reason: String = "old data: --keep-old 0, and the disk has no room for both copies"
+        var method: CopyMethod?
+        for step in plan.steps {
+            switch step {
+            case .deleteUnfinishedCopy(let path): try TreeDeleter(input).delete(generated: path, reason: "the copy of an interrupted clone")
+            case .deleteOldData(let path):
+                try quarantine.delete(path: path, reason: reason)
+                reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(path)\" to make room (--keep-old 0)"))
+            case .deleteCurrentData:
+                try LocalFiles(input).save(beforeRewind: false)
+                // Moved aside first, so that an interruption leaves no half data directory.
+                try quarantine.delete(path: try quarantine.admitDataDirectory(), reason: reason)
+                reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(place.path)\" to make room (--keep-old 0)"))
+            case .copy(let names):
+                method = try await copy(found: found, methodNames: names, watcher: watcher, reporter: reporter)
+                if job.keepsLocalFiles { try await keepLocalFiles(inCopy: job.target, reporter: reporter) }
+                try await makeStandby(of: job.target)
+            case .quarantineCurrentData(let seconds):
+                if DataDirectory.state(place.path) == .present { try quarantine.admitDataDirectory(keepSeconds: seconds) }
+            case .installCopy:
+                for disk in job.disks where DurableFiles.exists(disk.copy) { try disk.place.settle(disk.copy, of: job.target) }
+                try place.settle(job.target)
+            }
+        }
+        return method
+    }
+
+    private func copy(
+        found: ReseedSurvey.Findings, methodNames: [String], watcher: CloneWatcher, reporter: JobReporter
+    ) async throws(BastionError) -> CopyMethod {
+        let job: CloneJob = found.job
+        let place: DataPlace = DataPlace(input.dataDirectory)
+        if DataDirectory.state(place.path) != .present, let old = try place.quarantined().last {
+            try Quarantine(input).vacateDisks(of: old)
+        }
+        try DurableFiles.makeDirectory(DurableFiles.parent(of: job.target), mode: 0o755)
+        for disk in job.disks where disk.sourcePath != nil && !job.source.isOutside { try DurableFiles.makeDirectory(disk.place.path) }
+        var failure: BastionError = BastionError(.internal, "cannot clone: the plan names no method")
+        for method in found.methods where methodNames.contains(method.name) {
+            reporter.begin(method)
+            do {
+                try await CloneCopier(server: server).copy(job: job, by: method, watcher: watcher, reporter: reporter)
+                return method
+            } catch {
+                failure = error
+                if found.methods.count > 1 { reporter.gaveUp(method.name, error) }
+            }
+        }
+        throw failure
+    }
+
+    /// D47. A configuration that PostgreSQL rejects may be the reason for the clone, so the source's is used then.
+    private func keepLocalFiles(inCopy target: String, reporter: JobReporter) async throws(BastionError) {
+        let files: LocalFiles = LocalFiles(input)
+        if DataDirectory.state(input.dataDirectory) == .present { try files.save(beforeRewind: false) }
+        guard try files.areSaved(forCopy: target) else { return }
+        try await configuration.createSettingsFile()
+        let layout = ConfigurationLayout(input, major: DataDirectory.version(target)?.major ?? 0, copy: target)
+        let configFile: String = layout.moved(from: target, to: input.savedConfiguration).configFile
+        let check = try await programs.run(
+            "postgres", ["-C", "port", "-D", input.savedConfiguration, "-c", "config_file=\(configFile)"], within: .seconds(10))
+        if !check.succeeded { reporter.gaveUp("local configuration", check.error("PostgreSQL rejects it, so the source's is used")) }
+        try files.restore(intoCopy: target, withConfiguration: check.succeeded)
+    }
+
+    /// Slots are not part of a base backup; our files and `standby.signal` are put in before the directory gets its name.
+    private func makeStandby(of target: String) async throws(BastionError) {
+        let major = DataDirectory.version(target)?.major ?? 0
+        let layout = ConfigurationLayout(input, major: major, copy: target)
+        try DurableFiles.remove(target + "/pg_wal/pgbastion.probe")
+        try await archiver.leaveToSource(walDirectory: target + "/pg_wal")
+        // The copy brings its own configuration: what an earlier one said does not count any more.
+        if layout.configFile.hasPrefix(target + "/") { try DurableFiles.remove(input.adoptedFile) }
+        LocalFiles(input).restrictKey(inCopy: target, configFile: layout.configFile)
+        try await adopter.learnStopped(layout, dataDirectory: target)
+        let hasRules = DurableFiles.exists(layout.hbaFile)
+        try await configuration.apply(layout: layout)
+        if !hasRules { try writeFirstRules(layout.hbaFile) }
+        try DurableFiles.write("", to: target + "/standby.signal")
+        try DurableFiles.flushDirectory(target)
+    }
+
+    /// The source keeps its access rules outside its data directory, and this node has none: without any, nobody could use
+    /// the node once it is the primary.
+    private func writeFirstRules(_ path: String) throws(BastionError) {
+        guard input.managesHBA, let text = try DurableFiles.read(path) else { return }
+        try DurableFiles.write(text + LocalConfiguration.firstRules, to: path)
+    }
+}

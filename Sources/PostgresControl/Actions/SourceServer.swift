@@ -1,0 +1,121 @@
+import ClusterModel
+
+/// Another node's server, or the primary of another cluster, as the source of a clone, a rewind or slots.
+struct SourceServer: Sendable {
+    let endpoint: PostgresEndpoint
+    let input: PostgresSettingsInput
+
+    func session(user: String, replication: Bool = false) -> SQLSession {
+        let input = self.input
+        let source = endpoint
+        return SQLSession(label: "remote", database: replication ? .exact : .withFileAccess) {
+            var parameters = [
+                "host": source.host, "port": "\(source.port)", "user": user, "dbname": input.database,
+                "passfile": input.jobPassfile, "application_name": "pgbastion",
+                "options": SessionOptions.anywhere, "client_encoding": "UTF8",
+            ]
+            for (key, value) in ConnectionText.security(source, input) { parameters[key] = value }
+            if replication { parameters["replication"] = "true" }
+            return parameters
+        }
+    }
+
+    /// The database for connections that have no fallback. If the source does not answer, their own error says why.
+    func database() async -> String {
+        let session: SQLSession = self.session(user: input.rewindUser)
+        do {
+            let name: String? = try await session.run("SELECT current_database()", within: .seconds(3)).first?.value
+            await session.close()
+            return name ?? input.database
+        } catch {
+            return input.database
+        }
+    }
+
+    func history() async throws(BastionError) -> (system: UInt64?, timeline: TimelineID, history: [TimelineSwitch]) {
+        let session = self.session(user: input.replicationUser, replication: true)
+        do throws(SQLFailure) {
+            let identity = try await session.run("IDENTIFY_SYSTEM", within: .seconds(10)).first?.rows.first
+            guard let identity, let number = identity[1].flatMap({ UInt32($0) }) else {
+                throw SQLFailure(kind: .refused, message: "its answer is not understood")
+            }
+            var history: [TimelineSwitch] = []
+            if number > 1 {
+                let row = try await session.run("TIMELINE_HISTORY \(number)", within: .seconds(10)).first?.rows.first
+                history = TimelineHistoryFile.parse((row?.last ?? nil) ?? "")
+            }
+            await session.close()
+            return (identity[0].flatMap { UInt64($0) }, TimelineID(number), history)
+        } catch {
+            throw error.error("could not ask \"\(endpoint.node)\" for its timeline history")
+        }
+    }
+
+    func tablespaces() async throws(BastionError) -> [(oid: String, path: String)] {
+        let session = self.session(user: input.rewindUser)
+        let question = "SELECT oid, pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) <> ''"
+        do {
+            let rows = try await session.run(question, within: .seconds(10)).last?.rows ?? []
+            await session.close()
+            return rows.compactMap { row in row[0].flatMap { oid in row[1].map { (oid, $0) } } }
+        } catch {
+            throw error.error("could not ask \"\(endpoint.node)\" for its tablespaces")
+        }
+    }
+
+    /// The bytes of a base backup's relations, by tablespace OID, and under "" for the data directory; nil if the source does not tell.
+    ///
+    /// `pg_database_size` would count unlogged and temporary tables, which are not copied, and `pg_tablespace_size` needs more privileges.
+    func relationBytes() async -> [String: UInt64]? {
+        let question: String = """
+            WITH directories AS (
+              SELECT '' AS space, 'base/' || d AS path FROM pg_ls_dir('base', true, false) d WHERE d ~ '^[0-9]+$'
+              UNION ALL
+              SELECT t.oid::text, concat_ws('/', 'pg_tblspc', t.oid, v, d)
+              FROM pg_tablespace t, pg_ls_dir('pg_tblspc/' || t.oid, true, false) v,
+                pg_ls_dir(CASE WHEN v ~ ('^PG_' || current_setting('server_version_num')::int / 10000 || '_[0-9]+$')
+                  THEN concat_ws('/', 'pg_tblspc', t.oid, v) END, true, false) d
+              WHERE d ~ '^[0-9]+$'),
+            relations AS (
+              SELECT space, sum((pg_stat_file(path || '/' || f, true)).size) AS bytes, bool_or(f ~ '_init$') AS is_unlogged
+              FROM directories, pg_ls_dir(path, true, false) f WHERE f ~ '^[0-9]' GROUP BY space, path, substring(f FROM '^[0-9]+'))
+            SELECT space, sum(bytes) FROM relations WHERE NOT is_unlogged GROUP BY space
+            """
+        let session: SQLSession = self.session(user: input.rewindUser)
+        var sizes: [String: UInt64]?
+        do {
+            let rows: [[String?]] = try await session.run(question, within: .seconds(30)).last?.rows ?? []
+            sizes = Dictionary(rows.map { ($0[0] ?? "", $0[1].flatMap { UInt64($0) } ?? 0) }, uniquingKeysWith: +)
+        } catch {
+            sizes = nil
+        }
+        await session.close()
+        return sizes
+    }
+
+    func require(slot: String) async throws(BastionError) {
+        let session: SQLSession = self.session(user: input.rewindUser)
+        let question: String = "SELECT 1 FROM pg_replication_slots WHERE slot_name = \(ServerWorker.literal(slot))"
+        let found: String?
+        do { found = try await session.run(question, within: .seconds(10)).last?.value } catch {
+            await session.close()
+            throw error.error("could not ask \"\(endpoint.node)\" for its replication slots")
+        }
+        await session.close()
+        if found == nil { throw BastionError(.notFound, "replication slot \"\(slot)\" does not exist on \"\(endpoint.node)\"") }
+    }
+
+    /// For another cluster, where nobody else creates it.
+    func create(slot: String) async throws(BastionError) {
+        let session: SQLSession = self.session(user: input.replicationUser, replication: true)
+        var failure: SQLFailure?
+        do {
+            _ = try await session.run("CREATE_REPLICATION_SLOT \(ServerWorker.identifier(slot)) PHYSICAL RESERVE_WAL", within: .seconds(10))
+        } catch {
+            // 42710: duplicate_object; it was made before.
+            if error.state != "42710" { failure = error }
+        }
+        await session.close()
+        if let failure { throw failure.error("could not make slot \"\(slot)\" at \(endpoint.host):\(endpoint.port)") }
+    }
+}
