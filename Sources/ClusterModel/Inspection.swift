@@ -21,6 +21,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case journal(runID: String)
     /// The digest of the state at one of the last 16 marks.
     case digestAt(index: UInt64)
+    /// The steps of a clone from this node, or from the primary; nothing is changed.
+    case planClone(from: NodeName?, keepOldSeconds: UInt64?)
 
     package var name: String {
         switch self {
@@ -35,6 +37,7 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .outcome: "request.outcome"
         case .journal: "runbook.journal"
         case .digestAt: "raft.digest_at"
+        case .planClone: "node.plan_clone"
         }
     }
 }
@@ -55,6 +58,7 @@ package enum InspectionReply: Sendable, Codable, Hashable {
     case outcome(RequestOutcome?)
     /// Empty if the cluster has none.
     case journal(lines: [String])
+    case steps([String])
 }
 
 /// An entry of the Raft log as an operator may see it: what it does, never its values.

@@ -29,7 +29,17 @@ struct NodeInspector: Sendable {
         case .outcome(let request): return .outcome(await driver.look { $0.outcome(of: request) })
         case .journal(let runID): return .journal(lines: await driver.look { $0.state.journal(ofRun: runID) })
         case .digestAt(let index): return .digest(try await digest(at: index))
+        case .planClone(let from, let keepOldSeconds): return .steps(try await planClone(from: from, keepOldSeconds: keepOldSeconds))
         }
+    }
+
+    private func planClone(from: NodeName?, keepOldSeconds: UInt64?) async throws(BastionError) -> [String] {
+        let source: PostgresEndpoint? = await driver.look { node in
+            (from ?? node.state.primary?.node).flatMap { node.state.endpoint(of: $0) }
+        }
+        guard let source else { throw BastionError(.unavailable, "no member is the primary") }
+        let slot: String = await driver.look { $0.identity.name.slotName }
+        return try await server().planClone(source: source, slot: slot, keepOldSeconds: keepOldSeconds)
     }
 
     /// A mark that is just passed is digested beside the core: it is waited for.

@@ -56,13 +56,17 @@ package enum NodeReinitOperation: CatalogueOperation {
         var output = Output(
             operationID: nil, node: input.node, method: method.rawValue, source: input.from ?? view.primary?.name,
             bytesCopied: nil, alreadySo: false, summary: "", plan: nil)
-        let reply = try await context.submit(
-            .reinitialize(
-                node: input.node, from: input.from, method: method, keepOldSeconds: input.keepOld.map { UInt64($0.seconds.rounded(.up)) }))
+        let keepOld: UInt64? = input.keepOld.map { UInt64($0.seconds.rounded(.up)) }
+        let reply = try await context.submit(.reinitialize(node: input.node, from: input.from, method: method, keepOldSeconds: keepOld))
         output.operationID = reply.operationID
         output.alreadySo = reply.alreadySo
         output.summary = reply.summary
         output.plan = reply.plan
+        if context.dryRun, method != .rewind, let steps = reply.plan?.steps {
+            let own: [String] = await cloneSteps(of: input, keepOldSeconds: keepOld, in: context).map { "\(input.node): \($0)" }
+            // After the leader's steps that stop the server and name the source.
+            output.plan?.steps.insert(contentsOf: own, at: min(2, steps.count))
+        }
         guard !context.dryRun, let id = reply.operationID, let finished = try await OperationFollower.outcome(of: id, in: context) else {
             return output
         }
@@ -70,5 +74,17 @@ package enum NodeReinitOperation: CatalogueOperation {
         output.source = finished.from ?? output.source
         output.summary = finished.message.isEmpty ? "\(input.node) was reinitialized" : finished.message
         return output
+    }
+
+    /// Only the node knows its disks. One that is down, or of an older release, can still be given the order.
+    private static func cloneSteps(of input: Input, keepOldSeconds: UInt64?, in context: OperationContext) async -> [String] {
+        let request: NodeRequest = .inspect(.planClone(from: input.from, keepOldSeconds: keepOldSeconds))
+        do throws(BastionError) {
+            guard case .inspected(.steps(let steps)) = try await context.ask(input.node, request) else { throw NodeReply.mismatch(request) }
+            return steps
+        } catch {
+            let reason: String = error.code == .invalidData ? "it runs an older release" : error.message
+            return ["its own steps, including what it deletes, are not known: \(reason)"]
+        }
     }
 }
