@@ -103,7 +103,7 @@ extension BackupRepository {
         if requireMount, stat("/", &root) == 0, root.st_dev == status.st_dev {
             throw unfit("it is on the file system of /, and backup.require_mount is set")
         }
-        for name in try RepositoryFile.names(in: directory) where name.hasPrefix(".") && name.contains(".partial-") {
+        for name in try RepositoryFile.names(in: directory) where name.wholeMatch(of: /\..+\.partial-\d+(?:-\d+)?/) != nil {
             guard lstat(path(name), &status) == 0, Int64(status.st_mtim.tv_sec) < now.seconds - 86_400 else { continue }
             try RepositoryFile.remove(path(name))
         }

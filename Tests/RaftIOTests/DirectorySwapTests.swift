@@ -1,4 +1,5 @@
 import ClusterModel
+import FoundationEssentials
 import Glibc
 import RaftCore
 import Testing
@@ -24,7 +25,19 @@ import Testing
             StagedDirectory.Content(
                 clusterID: ClusterID(rawValue: 7), epoch: 2, memberID: MemberID(rawValue: 70), index: LogIndex(1_000_004),
                 state: [1, 2, 3],
-                files: [RestoredMarker.fileName: try marker.encoded()]), owner: nil)
+                files: [RestoredMarker.fileName: try marker.encoded()]), owner: nil, delete: delete)
+    }
+
+    private static func delete(path: String) throws(BastionError) {
+        guard DurableFile.exists(path) else { return }
+        do { try FileManager.default.removeItem(atPath: path) } catch { throw BastionError(.io, "\(error)") }
+    }
+
+    @Test func `an empty directory replaces neither a directory nor a link to a disk that is not mounted`() throws {
+        let link = directory.path + "/link"
+        #expect(symlink(directory.path + "/unmounted/raft", link) == 0)
+        for path in [raft, link] { #expect(throws: BastionError.self) { try StagedDirectory.makeEmpty(path, owner: nil) } }
+        #expect(try DurableTree.kind(link) == S_IFLNK && !DurableFile.names(in: raft).isEmpty)
     }
 
     @Test func `a staged directory starts as the only voter, behind its snapshot, in term 1 without a vote`() throws {

@@ -1,6 +1,6 @@
 /// A pattern nobody writes here, and what to write instead.
 struct ForbiddenCall: Sendable {
-    enum Place: Sendable { case everywhere, sources, tests, pureTargets, postgresControl }
+    enum Place: Sendable { case everywhere, sources, tests, pureTargets }
 
     let name: String
     /// Looked for in code without comments and texts.
@@ -13,7 +13,6 @@ struct ForbiddenCall: Sendable {
         case .everywhere: true
         case .sources: !file.isTest
         case .tests: file.isTest
-        case .postgresControl: file.target == "PostgresControl"
         case .pureTargets: file.target.flatMap { LayerTable.layers[$0] }.map { $0.level <= 2 } ?? false
         }
     }
@@ -40,7 +39,9 @@ struct ForbiddenCall: Sendable {
             name: "unseeded randomness", pattern: #"SystemRandomNumberGenerator|\.random\((?!.*using:)"#,
             place: .pureTargets, instead: "randomness handed in as input, or the seeded generator in the value"),
         ForbiddenCall(
-            name: "recursive deletion", pattern: #"removeItem\("#, place: .postgresControl, instead: "`TreeDeleter`"),
+            name: "recursive deletion", pattern: #"\b(?:removeItem|nftw|fts_open)\("#, place: .sources, instead: "`TreeDeleter`"),
+        // A recursion written by hand needs one of these.
+        ForbiddenCall(name: "rmdir", pattern: #"\brmdir\(|\bAT_REMOVEDIR\b"#, place: .sources, instead: "`TreeDeleter`"),
         ForbiddenCall(
             name: "Task.sleep in tests", pattern: #"\bTask\.sleep\b"#, place: .tests,
             instead: "a wait for a condition with a deadline"),
@@ -59,6 +60,16 @@ enum Exceptions {
         Entry(
             rule: "recursive deletion", path: "Sources/PostgresControl/Files/TreeDeleter.swift",
             reason: "the one place that deletes, after proving ownership (decision 0049)"),
+        Entry(rule: "recursive deletion", path: "Sources/RaftStep/StepDirectory.swift", reason: "a test driver's temporary directory"),
+        Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/DurableFile.swift", reason: "the files of one Raft snapshot; no recursion"),
+        Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/StoppedCopy.swift", reason: "a temporary copy, by a fixed list of names"),
+        Entry(rule: "rmdir", path: "Sources/Bastion/Recovery/ArchiveUnpacking.swift", reason: "undoes exactly what it has just unpacked"),
+        Entry(rule: "rmdir", path: "Sources/RaftIO/Recovery/StagedDirectory.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/RaftIO/Recovery/DirectorySwap.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/Bastion/Recovery/NodeReset.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/Bastion/Sandbox/Sandbox+Verbs.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/PostgresControl/Files/OutsidePlace.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/PostgresControl/Files/DataPlace.swift", reason: "only empty directories"),
         Entry(
             rule: "unseeded randomness", path: "Sources/Secrecy/CertificateAuthority.swift",
             reason: "the serial number of a certificate must be one that nobody can guess"),

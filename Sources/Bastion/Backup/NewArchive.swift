@@ -1,5 +1,6 @@
 import BackupArchive
 import ClusterModel
+import Glibc
 
 /// The archive of one `backup create`, on its way to one or more locations. All of them get the same bytes.
 final class NewArchive {
@@ -49,7 +50,7 @@ final class NewArchive {
         var file = try ArchiveFile(path: "\(staging.path)/\(name)")
         if isEncrypted {
             file = try await AgeEncryption.encrypt(file, to: recipients)
-            TextFiles.removeTree("\(staging.path)/\(name)")
+            unlink("\(staging.path)/\(name)")
             created.name += ArchiveName.encryptedSuffix
         }
         let summary = try ArchiveSummary(of: file, manifest: created.manifest)

@@ -37,9 +37,13 @@ package enum MonitoringEntry {
                 .notFound, "promtool was not found", detail: "The rules are tested by Prometheus's own program.",
                 hint: "install it: apt-get install prometheus")
         }
-        let directory = "/tmp/pgbastion-alerts-\(getpid())"
+        var template: [CChar] = Array("/tmp/pgbastion-alerts-XXXXXX".utf8CString)
+        guard mkdtemp(&template) != nil else {
+            throw BastionError(.io, "could not make a directory in \"/tmp\"", detail: String(cString: strerror(errno)))
+        }
+        let directory: String = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        defer { TreeDeleter.deleteTemporary(directory: directory) }
         _ = try export(to: directory)
-        defer { TextFiles.removeTree(directory) }
         let arguments = ["test", "rules", "\(directory)/\(MonitoringFiles.testsName)"]
         let cases = MonitoringFiles.examples
         if let text = await OutsideProgram.output(program, arguments, within: .seconds(120)) {

@@ -24,15 +24,4 @@ enum TextFiles {
     static func entries(_ directory: String) -> [String] {
         do { return try FileManager.default.contentsOfDirectory(atPath: directory).sorted() } catch { return [] }
     }
-
-    static func removeTree(_ path: String) {
-        var status = stat()
-        guard lstat(path, &status) == 0 else { return }
-        if status.st_mode & S_IFMT == S_IFDIR {
-            for name in entries(path) { removeTree("\(path)/\(name)") }
-            rmdir(path)
-        } else {
-            unlink(path)
-        }
-    }
 }

@@ -5,6 +5,7 @@ import FailoverCore
 import Glibc
 import NodeCore
 import Operations
+import PostgresControl
 import RaftCore
 import RaftIO
 
@@ -87,7 +88,7 @@ package struct NodeReset: Sendable {
         for kind in ["reset", "undone", "old-copy"] {
             paths += try site.swap.siblings(kind).filter { ($0.split(separator: "-").last.map(String.init) ?? oldest) < oldest }
         }
-        return paths
+        return paths.filter(TreeDeleter.owns)
     }
 
     /// K06: before the directory is emptied, so that an interrupted reset never looks like the guide's forced bootstrap.
@@ -114,7 +115,7 @@ package struct NodeReset: Sendable {
                 // The authority of the cluster that this node has left: another one gets another.
                 unlink(site.configuration.ownCertificates.authorityKey)
             }
-            for path in plan.purges { TextFiles.removeTree(path) }
+            for path in plan.purges { try site.deleter.delete(generated: path, reason: "node reset --purge-older") }
         } catch {
             throw asCommandError(error)
         }
@@ -123,6 +124,8 @@ package struct NodeReset: Sendable {
 }
 
 extension RecoverySite {
+    var deleter: TreeDeleter { TreeDeleter(logDirectory: configuration.node.stateDirectory) }
+
     /// An empty directory takes the place of the old one.
     func moveAside(to aside: String) throws(BastionError) {
         let empty = swap.sibling("restore", String(aside.split(separator: "-").last ?? "new"))

@@ -50,12 +50,13 @@ struct RestoreRehearsal {
         do { data = try StateCodec.encode(state) } catch {
             throw BastionError(.internal, "the restored state cannot be written", detail: "\(error)")
         }
+        // It is deleted with the scratch directory that it lies in.
         _ = try StagedDirectory(
             path,
             StagedDirectory.Content(
                 clusterID: cluster.id, epoch: cluster.epoch, memberID: member,
                 index: LogIndex(UInt64(clamping: manifest.raft.index) + 1_000_000), state: data),
-            owner: nil)
+            owner: nil, delete: { _ in })
     }
 
     /// Opens the directory as a start does, lets the member become the leader and commit, and gives its state.

@@ -3,6 +3,7 @@ import ClusterModel
 import ConfigFiles
 import FailoverCore
 import NodeCore
+import PostgresControl
 import RaftCore
 import RaftIO
 
@@ -38,18 +39,22 @@ struct RestoredDirectory {
         }
         var files = [RestoredMarker.fileName: try marker.encoded()]
         files[RestoreReceipt.fileName] = receipt.map { PeerCoding.encode($0) }
+        func delete(path: String) throws(BastionError) {
+            try site.deleter.delete(generated: path, reason: "an unused staged Raft directory")
+        }
         let staged = try StagedDirectory(
             site.swap.sibling("restore", time.compact),
             StagedDirectory.Content(
                 clusterID: newID, epoch: state.cluster?.epoch ?? 1, memberID: member, index: index, state: bytes,
                 files: files),
-            owner: site.owner)
+            owner: site.owner, delete: delete)
         defer { withExtendedLifetime(staged) {} }
         do throws(BastionError) {
             let isKept = try site.swap.replace(by: staged.path, keepingAs: aside)
             return Made(clusterID: newID, state: state, movedTo: isKept ? aside : nil)
         } catch {
-            StagedDirectory.discard(staged.path, of: newID)
+            // The first error is the one to report.
+            do throws(BastionError) { if try StagedDirectory.isUnused(staged.path, of: newID) { try delete(path: staged.path) } } catch {}
             throw error
         }
     }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import PostgresControl
 
 /// A drill's temporary directory. It is locked while in use, so the next drill can delete what an interrupted one left behind.
 struct ScratchDirectory {
@@ -26,7 +27,7 @@ struct ScratchDirectory {
     }
 
     func delete() {
-        TextFiles.removeTree(path)
+        TreeDeleter.deleteTemporary(directory: path)
         close(lock)
     }
 
@@ -36,7 +37,7 @@ struct ScratchDirectory {
             guard lstat(path, &status) == 0, status.st_uid == geteuid() else { continue }
             let lock = open("\(path)/\(lockName)", O_RDWR | O_CLOEXEC | O_NOFOLLOW)
             guard lock >= 0 else { continue }
-            if flock(lock, LOCK_EX | LOCK_NB) == 0 { TextFiles.removeTree(path) }
+            if flock(lock, LOCK_EX | LOCK_NB) == 0 { TreeDeleter.deleteTemporary(directory: path) }
             close(lock)
         }
     }

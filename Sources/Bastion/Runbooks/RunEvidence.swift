@@ -1,6 +1,7 @@
 import BackupArchive
 import ClusterModel
 import Digests
+import Glibc
 import Operations
 import Runbooks
 
@@ -26,7 +27,7 @@ struct RunEvidence {
     /// - Parameter state: nil if the cluster could not be reached.
     func saveEnd(report: RunReport, state: JSONValue?) throws(BastionError) {
         try save(report.json.bytes, as: "report.json")
-        if let state { try save(state.bytes, as: "state-after.json") } else { TextFiles.removeTree("\(folder.path)/state-after.json") }
+        if let state { try save(state.bytes, as: "state-after.json") } else { unlink("\(folder.path)/state-after.json") }
     }
 
     /// nil for a run that began on another machine, or with an earlier version.

@@ -71,8 +71,8 @@ final class SandboxHands: ManualHands {
             if let version = call.text("report_version") { state.withLock { $0.versions[node.name] = version } }
             try await stop(node, SIGTERM)
             try await start(node)
-        case "sandbox.wipe": TextFiles.removeTree("\(sandbox.layout.root(node))/raft")
-        case "sandbox.wipe-postgres": TextFiles.removeTree(sandbox.layout.dataDirectory(node))
+        case "sandbox.wipe": try sandbox.delete(path: "\(sandbox.layout.root(node))/raft", of: node)
+        case "sandbox.wipe-postgres": try sandbox.delete(path: sandbox.layout.dataDirectory(node), of: node)
         case "sandbox.stop-postgres": sandbox.signal(SIGINT, .postmaster, node)
         default: throw BastionError(.notFound, "there is no operation \"\(call.operation)\"")
         }

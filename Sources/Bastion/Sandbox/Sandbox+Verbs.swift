@@ -3,6 +3,7 @@ import FoundationEssentials
 import Glibc
 import HTTPAPI
 import Operations
+import PostgresControl
 
 /// What can be done to a sandbox: ask, kill, freeze, stop.
 extension Sandbox {
@@ -141,13 +142,22 @@ extension Sandbox {
     }
 
     /// Removes a directory that was made for this sandbox alone, with all that is in it.
-    package func remove() { TextFiles.removeTree(layout.directory) }
+    package func remove() { deleteOrReport(path: layout.directory) }
+
+    func delete(path: String, of node: SandboxNode?) throws(BastionError) {
+        try TreeDeleter(logDirectory: node.map(layout.stateDirectory))
+            .delete(path: path, ofSandbox: SandboxLayout.file(layout.directory), reason: "a fault in the sandbox")
+    }
+
+    private func deleteOrReport(path: String) {
+        do { try delete(path: path, of: nil) } catch { log(error.description) }
+    }
 
     /// Removes what the start made, and the directory when it is empty then.
     ///
     /// - Returns: The names of what somebody else put there; it stays.
     package func removeOwnFiles() -> [String] {
-        for node in layout.nodes { TextFiles.removeTree(layout.root(node)) }
+        for node in layout.nodes { deleteOrReport(path: layout.root(node)) }
         for file in [program, SandboxLayout.file(layout.directory)] { unlink(file) }
         for directory in [layout.directory + "/bin", layout.directory] { rmdir(directory) }
         return TextFiles.entries(layout.directory)

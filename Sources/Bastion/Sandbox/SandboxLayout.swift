@@ -96,8 +96,19 @@ extension SandboxLayout {
             throw BastionError(
                 .notFound, "there is no sandbox in \"\(directory)\"", hint: "start one with `pgbastion sandbox start`")
         }
-        do { return try JSONDecoder().decode(SandboxLayout.self, from: Data(text.utf8)) } catch {
+        let layout: SandboxLayout
+        do { layout = try JSONDecoder().decode(SandboxLayout.self, from: Data(text.utf8)) } catch {
             throw BastionError(.invalidData, "\"\(SandboxLayout.file(directory))\" cannot be read", detail: "\(error)")
         }
+        // Safety: stopping a copy would delete the original.
+        var (named, described): (stat, stat) = (stat(), stat())
+        guard stat(directory, &named) == 0, stat(layout.directory, &described) == 0, named.st_dev == described.st_dev,
+            named.st_ino == described.st_ino
+        else {
+            throw BastionError(
+                .preconditionFailed, "\"\(directory)\" is a sandbox that was copied or moved from \"\(layout.directory)\"",
+                hint: "a sandbox works only where it was started; delete this directory yourself")
+        }
+        return layout
     }
 }

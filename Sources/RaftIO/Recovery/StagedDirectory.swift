@@ -34,45 +34,45 @@ package struct StagedDirectory {
     private let lock: DirectoryLock
 
     /// Durable when it returns, with every file and directory in it. A directory that a crash left there is written anew.
-    package init(_ path: String, _ content: Content, owner: FileOwner?) throws(BastionError) {
+    ///
+    /// - Parameter delete: Deletes the directory at a path, if there is one. This module deletes no directory tree itself.
+    package init(
+        _ path: String, _ content: Content, owner: FileOwner?, delete: (String) throws(BastionError) -> Void
+    ) throws(BastionError) {
         self.path = path
-        try DurableTree.remove(path)
-        lock = try StagedDirectory.removedOnFailure(path) { () throws(BastionError) in
+        try delete(path)
+        do throws(BastionError) {
             try DurableFile.createDirectory(path)
             let lock = try DirectoryLock(directory: path)
             try StagedDirectory.writeStores(path, content)
             for (name, bytes) in content.files.sorted(by: { $0.key < $1.key }) { try DurableFile.write(bytes, to: "\(path)/\(name)") }
             try DurableTree.seal(path, owner: owner)
             try DurableFile.syncDirectory(DurableFile.parent(of: path))
-            return lock
-        }
-    }
-
-    /// Half a directory is of no use to anybody.
-    private static func removedOnFailure<Made>(_ path: String, _ make: () throws(BastionError) -> Made) throws(BastionError) -> Made {
-        do throws(BastionError) { return try make() } catch {
-            // What cannot be removed either is written anew by the next attempt.
-            do throws(BastionError) { try DurableTree.remove(path) } catch {}
+            self.lock = lock
+        } catch {
+            // Half a directory is of no use to anybody. What cannot be deleted either is written anew by the next attempt.
+            do throws(BastionError) { try delete(path) } catch {}
             throw error
         }
     }
 
-    /// Removes a staged directory that did not come into its place. What else is found at its path stays: it may be the old one.
-    package static func discard(_ path: String, of cluster: ClusterID) {
-        do throws(BastionError) {
-            guard !DurableFile.exists("\(DurableFile.parent(of: path))/\(DirectorySwap.markName)"),
-                try RestoredMarker.unconsumed(in: path)?.clusterID == cluster
-            else { return }
-            try DurableTree.remove(path)
-        } catch {}
+    /// Whether this is a staged directory that did not come into its place. What else is found at its path may be the old one.
+    package static func isUnused(_ path: String, of cluster: ClusterID) throws(BastionError) -> Bool {
+        guard !DurableFile.exists("\(DurableFile.parent(of: path))/\(DirectorySwap.markName)") else { return false }
+        return try RestoredMarker.unconsumed(in: path)?.clusterID == cluster
     }
 
-    /// An empty directory: what `node reset` puts in the place of the old one.
+    /// An empty directory: what `node reset` puts in the place of the old one. Whatever is at the path stays, also a dangling link.
     package static func makeEmpty(_ path: String, owner: FileOwner?) throws(BastionError) {
-        try DurableTree.remove(path)
-        try removedOnFailure(path) { () throws(BastionError) in
-            try DurableFile.createDirectory(path)
-            try DurableTree.seal(path, owner: owner)
+        guard DurableTree.kind(path) == nil else {
+            throw BastionError(
+                .preconditionFailed, "could not create \"\(path)\": it exists",
+                hint: "if it is a symbolic link, check that its target exists")
+        }
+        try DurableFile.createDirectory(path)
+        do throws(BastionError) { try DurableTree.seal(path, owner: owner) } catch {
+            rmdir(path)
+            throw error
         }
     }
 
@@ -143,21 +143,8 @@ enum DurableTree {
         try DurableFile.syncDirectory(path)
     }
 
-    /// Removes a directory with everything in it; a missing one is fine. Links are removed, never followed.
-    static func remove(_ path: String) throws(BastionError) {
-        guard DurableFile.exists(path) || isLink(path) else { return }
-        guard isDirectory(path) else {
-            guard unlink(path) == 0 else { throw DurableFile.failure("remove", path) }
-            return
-        }
-        for name in try DurableFile.names(in: path) { try remove("\(path)/\(name)") }
-        guard rmdir(path) == 0 || errno == ENOENT else { throw DurableFile.failure("remove", path) }
-    }
-
     static func isDirectory(_ path: String) -> Bool { kind(path) == S_IFDIR }
-    private static func isLink(_ path: String) -> Bool { kind(path) == S_IFLNK }
-
-    private static func kind(_ path: String) -> mode_t? {
+    static func kind(_ path: String) -> mode_t? {
         var status = stat()
         return lstat(path, &status) == 0 ? status.st_mode & S_IFMT : nil
     }

@@ -2,6 +2,7 @@ import BackupArchive
 import CLinux
 import ClusterModel
 import Glibc
+import PostgresControl
 
 /// A private temporary directory for files exchanged with rclone and age. An `ArchiveFile` stays readable after `delete()`.
 struct StagingDirectory: Sendable {
@@ -17,7 +18,7 @@ struct StagingDirectory: Sendable {
 
     var repository: BackupRepository { BackupRepository(directory: path, reload: StateReloading.reload) }
 
-    func delete() { TextFiles.removeTree(path) }
+    func delete() { TreeDeleter.deleteTemporary(directory: path) }
 
     func createFile(named name: String, from fill: (ArchiveSink) throws(BastionError) -> Void) throws(BastionError) -> ArchiveFile {
         let target = "\(path)/\(name)"
