@@ -2,41 +2,13 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-/// LE3 to LE7: the glue between consensus, lease and guard.
+/// LE3 to LE7, PR6: carries leases and restart holds between the primary, the leader's ledger and the guard.
 extension BastionNode {
     /// This node asks for, or renews, its lease when it is due.
     mutating func renewLease() {
-        guard let primary = state.primary, primary.memberID == identity.memberID, primary.phase != .ended,
-            let status = guardStatus, status.incarnation == primary.guardIncarnation, let cluster = state.cluster,
-            mayArm(status, primary.token), !isStoppingForGood
-        else { return }
-        let asksFirst = status.token != primary.token
-        let interval: Duration = asksFirst ? .milliseconds(50) : .zero
-        guard holder.isDue(terms: state.leases, now: now, leaderIsNew: false) || (asksFirst && holderAsked(interval)) else {
-            return
-        }
-        let request = holder.request(
-            cluster: cluster, member: identity.memberID, token: primary.token, guardIncarnation: status.incarnation,
-            terms: state.leases, now: now)
-        sendLease(request)
-    }
-
-    private func holderAsked(_ interval: Duration) -> Bool { holder.isOlder(than: interval, now: now) }
-
-    private func mayArm(_ status: GuardStatus, _ token: FencingToken) -> Bool {
-        guard token > status.highestFenced, status.state != .fencing else { return false }
-        return status.token == nil || status.token == token || status.state == .fenced || status.state == .standby
-            || status.state == .empty
-    }
-
-    private mutating func sendLease(_ request: LeaseRequest) {
-        if raft.role == .leader {
-            accept(request, from: identity.memberID)
-        } else if let leader = raft.leader {
-            send(.leaseRequest(request, relayed: false), to: MemberID(rawValue: leader.rawValue))
-        }
-        guard holder.unanswered > 2 else { return }
-        // D4: after two unanswered renewals also through every other member, one hop.
+        guard !shutdown.isDone, let request = leaseRenewer.requestIfDue(state: state, guardStatus: guardStatus, now: now) else { return }
+        sendToLeader(.leaseRequest(request, relayed: false))
+        guard leaseRenewer.needsRelay else { return }
         for member in otherMembers where member.rawValue != raft.leader?.rawValue {
             send(.leaseRequest(request, relayed: true), to: member)
         }
@@ -52,7 +24,7 @@ extension BastionNode {
             deny(request, .notReady)
             return
         }
-        noteRelay(of: request, through: from)
+        if from != request.memberID, from != identity.memberID { leaseRelay.record(holder: request.memberID, through: from, now: now) }
         let context: UInt64 = reads.allocateContext()
         let refusal = ledger?.accept(request, from: request.memberID, context: context, state: state, now: now)
         if let reason = refusal {
@@ -74,7 +46,7 @@ extension BastionNode {
         case .success(let grant):
             answer(.leaseGrant(grant), to: to)
             // The way that a renewal took is open for its grant, the direct one may not be.
-            if let relay = freshRelay(to: to) { send(.leaseGrant(grant), to: relay.member) }
+            if let relay = leaseRelay.member(reaching: to, now: now) { send(.leaseGrant(grant), to: relay) }
         case .failure(let refused): answer(.leaseDenial(refused.denial), to: to)
         }
     }
@@ -83,74 +55,70 @@ extension BastionNode {
         if member == identity.memberID { receive(.node(message), from: member) } else { send(message, to: member) }
     }
 
-    mutating func granted(_ grant: LeaseGrant) {
-        guard
-            let order = holder.accept(
-                grant, cluster: state.cluster, guardIncarnation: guardStatus?.incarnation, now: now)
-        else { return }
-        noteLateness()
-        effects.append(.orderGuard(order))
+    /// A grant for another node's daemon is passed on once, to the primary that it is for, which judges it (LE3).
+    mutating func received(_ grant: LeaseGrant, from: MemberID) {
+        if grant.daemon == identity.daemon {
+            leaseRenewer.accept(grant, state: state, guardStatus: guardStatus, now: now, effects: &effects)
+        } else if let primary = state.primary, primary.token == grant.token, primary.memberID != from {
+            send(.leaseGrant(grant), to: primary.memberID)
+        }
     }
 
-    /// Who sees this often has a lease that is too short for the network or for this machine.
-    private mutating func noteLateness() {
-        guard let status = guardStatus, status.state == .primary, let fenceAt = status.fenceAt else { return }
-        let left = fenceAt.since(now).inMilliseconds
-        guard left < state.leases.durationMilliseconds / 3 else { return }
-        log(
-            .warning, "lease.renewed_late", "the lease was renewed \(left) ms before PostgreSQL would have been stopped",
-            ["left_ms": "\(left)", "rule": "LE4"])
-    }
-
-    // MARK: Stopping the daemon (PR6)
-
-    struct Stopping: Sendable {
-        var since: ClockStamp
-        var holdID: UInt64
-        /// LE3: the first request with this id; the hold counts from it.
-        var firstAskedAt: ClockStamp?
-        var askedAt: ClockStamp?
-        /// As asked first: a reload in between changes nothing.
-        var milliseconds: Int64
-        /// The machine goes down: see `beginMachineStop`.
-        var endsServer = false
-        var serverEndedAt: ClockStamp?
-        var isGranted = false
-        var isDone = false
-    }
-
-    var isStoppingForGood: Bool { stopping?.isDone == true }
+    // MARK: Restart holds and shutdown
 
     /// SIGTERM: hand leadership over and take a restart hold, so that the running server outlives this daemon.
     ///
     /// - Parameter holding: How long the hold lasts; nil: as configured. One that is in force is never made shorter.
     mutating func beginStop(holding: Int64? = nil) {
-        guard stopping == nil else { return }
-        let asked = holding ?? policy.settings.restartHoldMilliseconds
-        stopping = Stopping(since: now, holdID: newHoldID, milliseconds: max(asked, state.hold?.durationMilliseconds ?? 0))
+        let milliseconds: Int64 = max(holding ?? policy.settings.restartHoldMilliseconds, state.hold?.durationMilliseconds ?? 0)
+        if shutdown.beginDaemonStop(holdID: newHoldID, holdMilliseconds: milliseconds, now: now) { announceStop() }
+    }
+
+    mutating func beginMachineStop() {
+        if shutdown.beginMachineStop(holdID: newHoldID, now: now) { announceStop() }
+    }
+
+    private mutating func announceStop() {
         reportSchedule.requestReport()
         if raft.role == .leader { handOver(to: nil) }
     }
 
     mutating func goOnStopping() {
-        guard var s = stopping, !s.isDone else { return }
-        defer { stopping = s }
-        if s.endsServer { return goOnEndingServer(&s) }
-        let holds = guardStatus?.state == .primary && guardStatus?.token == state.primary?.token && state.leases.mode == .timed
-        if !holds && now.since(s.since) >= .milliseconds(raft.role == .leader ? 1500 : 0) {
-            s.isDone = true
-            effects.append(.mayStop("this node holds no lease"))
-        } else if s.isGranted, guardStatus?.holdID == s.holdID {
-            s.isDone = true
-            effects.append(.mayStop("a restart hold is in force"))
-        } else if now.since(s.since) >= .seconds(5) {
-            s.isDone = true
-            effects.append(.mayStop("no restart hold within 5 s"))
-        } else if holds, s.askedAt.map({ now.since($0) >= .milliseconds(300) }) ?? true {
-            s.askedAt = now
-            s.firstAskedAt = s.firstAskedAt ?? now
-            askForHold(id: s.holdID, milliseconds: s.milliseconds, isOrdered: false)
+        guard shutdown.isStopping else { return }
+        var next: ShutdownCoordinator = shutdown
+        let request: HoldRequest? = next.advance(
+            state: state, guardStatus: guardStatus, isLeader: raft.role == .leader,
+            knowsEndOfWAL: reports[identity.name]?.report.stopped != nil, now: now, effects: &effects)
+        if let request { askForHold(request) }
+        // This discards a grant that the node, as the leader, has just given to itself. The guard has its order all the same.
+        shutdown = next
+    }
+
+    mutating func takeHold(seconds: Double, id: UInt64, metadata m: RequestMetadata) {
+        let milliseconds = Int64(seconds * 1000)
+        let result: Result<ClusterReply, BastionError>? = orderedHold.begin(
+            milliseconds: milliseconds, holdID: newHoldID, replyID: id, guardStatus: guardStatus, observed: observed)
+        if let result { return answer(id: id, result) }
+        log(
+            .info, "hold.asked", "takes a restart hold of \(milliseconds / 1000) s",
+            ["request_id": m.requestID.rawValue, "actor": m.actor, "reason": m.reason ?? ""])
+        goOnTakingHold()
+    }
+
+    mutating func goOnTakingHold() {
+        switch orderedHold.advance(state: state, guardStatus: guardStatus, now: now) {
+        case .ask(let request): askForHold(request)
+        case .answer(let id, let result): answer(id: id, result)
+        case nil: break
         }
+    }
+
+    private var newHoldID: UInt64 { UInt64(bitPattern: now.raw) ^ UInt64(truncatingIfNeeded: identity.daemon.rawValue) }
+
+    private mutating func askForHold(_ hold: HoldRequest) {
+        guard let status = guardStatus, let token = status.token else { return }
+        sendToLeader(
+            .holdRequest(id: hold.id, token, status.incarnation, milliseconds: hold.milliseconds, isOrdered: hold.isOrdered ? true : nil))
     }
 
     mutating func holdRequested(
@@ -177,22 +145,8 @@ extension BastionNode {
     }
 
     mutating func holdGranted(id: UInt64, _ token: FencingToken) {
-        if let hold = orderedHold, hold.holdID == id, let askedAt = hold.firstAskedAt {
-            return effects.append(
-                .orderGuard(.hold(id: id, token: token, requestedAt: askedAt, durationMilliseconds: hold.milliseconds)))
-        }
-        guard var s = stopping, s.holdID == id, let askedAt = s.firstAskedAt else { return }
-        s.isGranted = true
-        stopping = s
-        effects.append(
-            .orderGuard(
-                .hold(
-                    id: id, token: token, requestedAt: askedAt,
-                    durationMilliseconds: s.milliseconds)))
+        let order: GuardOrder? =
+            orderedHold.guardOrder(forGrantedHold: id, token: token) ?? shutdown.recordHoldGranted(id: id, token: token)
+        emit(order.map(NodeEffect.orderGuard))
     }
-}
-
-extension LeaseHolder {
-    /// The last request is older than `interval`.
-    func isOlder(than interval: Duration, now: ClockStamp) -> Bool { elapsedSinceRequest(now: now).map { $0 >= interval } ?? true }
 }

@@ -2,7 +2,7 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-/// What other nodes say, and what this node tells them.
+/// Dispatches the messages of other nodes.
 extension BastionNode {
     mutating func receive(_ message: PeerMessage, from: MemberID) {
         switch message {
@@ -34,8 +34,7 @@ extension BastionNode {
             } else {
                 accept(request, from: from)
             }
-        case .leaseGrant(let grant):
-            if grant.daemon == identity.daemon { granted(grant) } else { passOn(grant, from: from) }
+        case .leaseGrant(let grant): received(grant, from: from)
         case .leaseDenial(let denial):
             guard denial.daemon == identity.daemon else { return }
             log(.debug, "lease.denied", "lease request denied", ["reason": denial.reason.rawValue])
@@ -54,16 +53,16 @@ extension BastionNode {
         case .holdRequest(let id, let token, let incarnation, let milliseconds, let isOrdered):
             holdRequested(id: id, token, incarnation, milliseconds, isOrdered: isOrdered == true, from: from)
         case .holdGranted(let id, let token): holdGranted(id: id, token)
-        case .addressGivenUp(let term, let index): addressGivenUp(term: term, index: index, from: from)
+        case .addressGivenUp(let term, let index):
+            guard term == raft.term.rawValue, from.rawValue == raft.leader?.rawValue else { return }
+            address?.recordGivenUpByLeader(term: term, index: index)
         case .removed(let member):
             guard member == identity.memberID, !raft.membership.voters.isEmpty else { return }
-            guard raft.role != .leader, ticksWithoutLeader else { return }
+            guard raft.role != .leader, raft.leader == nil else { return }
             isRemoved = true
             effects.append(.halt(.removed, "D67: this member was removed from the cluster; `pgbastion node reset` gives it a new identity"))
         }
     }
-
-    private var ticksWithoutLeader: Bool { raft.leader == nil }
 
     private mutating func released(_ token: FencingToken, _ incarnation: GuardIncarnation, _ evidence: ReleaseEvidence) {
         guard let primary = state.primary, primary.token == token, primary.guardIncarnation == incarnation,
@@ -74,81 +73,22 @@ extension BastionNode {
         if proposals.hasPendingPolicyCommand { appoint(behind: release) }
     }
 
-    private mutating func received(_ report: NodeReport, from: MemberID) {
-        guard report.memberID == from, state.nodes[report.node]?.memberID == from else { return }
-        let change: ReportStore.Change = reports.record(report, now: now)
-        if change != .unchanged { evaluation.recordChange() }
-        if change == .urgent { reportSchedule.requestBroadcast() }
-    }
-
-    private mutating func received(_ report: ClusterReport, from: MemberID) {
-        guard report.term == raft.term.rawValue, raft.role != .leader,
-            from.rawValue == raft.leader?.rawValue || raft.leader == nil
-        else { return }
-        if reports.recordFromLeader(report, now: now) { evaluation.recordChange() }
-    }
-
     mutating func send(_ message: NodeMessage, to member: MemberID, lane: NodeEffect.Lane = .urgent) {
         guard member != identity.memberID else { return }
         effects.append(.send(to: member, .node(message), lane: lane))
     }
 
+    /// A leader handles its own message at once.
+    mutating func sendToLeader(_ message: NodeMessage) {
+        if raft.role == .leader {
+            receive(message, from: identity.memberID)
+        } else if let leader = raft.leader {
+            send(message, to: MemberID(rawValue: leader.rawValue))
+        }
+    }
+
     /// Every member but this one, sorted.
     var otherMembers: [MemberID] {
         raft.membership.members.map { MemberID(rawValue: $0.rawValue) }.filter { $0 != identity.memberID }
-    }
-
-    // MARK: Reports
-
-    /// The leader's report of the present term, if it is recent enough to act on (CS8).
-    var freshLeaderReport: ClusterReport? { reports.freshLeaderReport(term: raft.term, now: now) }
-
-    /// This node's report: to the leader every 500 ms and when something important changed.
-    mutating func report() {
-        guard state.cluster != nil, identity.kind == .data || raft.role == .leader else { return reportWitness() }
-        var own = agent.report(agentContext, version: identity.version)
-        own.isStopping = stopping != nil
-        own.fileTags = policy.settings.tags
-        own.provenPeers = provenPeers
-        own.stateMark = stateMark
-        own.address = address?.view
-        guard let trigger = reportSchedule.beginReportIfDue(own, now: now) else { return broadcast() }
-        own = reports.recordLocal(own, term: raft.term, startedAt: startedAt, now: now)
-        if trigger == .change { reportSchedule.requestBroadcast() }
-        tellLeader(own, lane: trigger == .change ? .urgent : .report)
-        broadcast()
-    }
-
-    /// ST12, SE12.
-    mutating func recordProgress() {
-        guard progressRecorder.isDue(at: now), let latest = raft.role == .leader ? ownReport : freshLeaderReport else { return }
-        let hasAdvanced = progressRecorder.record(
-            leaderReport: latest, commitIndex: raft.commitIndex.rawValue, removed: state.tombstones, now: now)
-        if hasAdvanced { effects.append(.persistProgress(progressRecorder.progress)) }
-    }
-
-    private mutating func reportWitness() {
-        guard state.cluster != nil else { return }
-        var own = NodeReport(node: identity.name, memberID: identity.memberID, version: identity.version)
-        own.apiURL = identity.apiURL
-        own.agentState = "running"
-        own.provenPeers = provenPeers
-        own.stateMark = stateMark
-        own.address = address?.view
-        guard reportSchedule.beginReportIfDue(own, now: now) != nil else { return }
-        own = reports.recordLocal(own, term: raft.term, startedAt: startedAt, now: now)
-        tellLeader(own, lane: .report)
-    }
-
-    /// The leader's report to everybody.
-    private mutating func broadcast() {
-        guard isReadyLeader, reportSchedule.beginBroadcastIfDue(now: now) else { return }
-        tellEverybody(ownReport)
-    }
-
-    private var ownReport: ClusterReport {
-        ClusterReport(
-            term: raft.term.rawValue, sequence: reportSchedule.broadcastSequence, items: reports.broadcastItems(state: state, now: now),
-            orders: ordersInForce, peers: peerViews, votersReachable: raft.votersInContact, splitBrain: decision.splitBrain)
     }
 }

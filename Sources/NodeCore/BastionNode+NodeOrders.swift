@@ -26,18 +26,6 @@ extension BastionNode {
             reply: .init(id: id, success: ClusterReply(summary: summary, leader: identity.name)))
     }
 
-    func isPrimaryNode(_ node: NodeName) -> Bool { state.primary?.node == node && state.primary?.phase != .ended }
-
-    func fresh(_ node: NodeName) -> NodeReport? {
-        reports[node].flatMap { now.since($0.at) <= policy.settings.reportMaxAge ? $0.report : nil }
-    }
-
-    /// Like `fresh`, but allows for the age that a report gains when the Raft leader relays it to a follower.
-    func currentReport(of node: NodeName, at now: ClockStamp) -> NodeReport? {
-        let limit: Duration = policy.settings.reportMaxAge + (raft.role == .leader ? .zero : .seconds(1))
-        return reports[node].flatMap { now.since($0.at) <= limit ? $0.report : nil }
-    }
-
     // MARK: drain
 
     private mutating func drain(_ node: NodeName, _ timeout: Double?, _ id: UInt64, _ m: RequestMetadata) {

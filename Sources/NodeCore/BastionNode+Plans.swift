@@ -2,104 +2,53 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-/// Changes that begin later: what is asked of the leader about them.
+/// The leader carries out scheduled operations. Each step passes its own checks when its time has come.
 extension BastionNode {
-    /// RA20: why nothing can be planned; nil: every member reads plans.
-    var refusalOfPlans: BastionError? {
-        guard state.cluster != nil, !state.knowsPlans else { return nil }
-        return olderMember("members.upgraded", "knows no planned changes")
+    /// - Returns: Whether something was proposed.
+    mutating func carryOutPlans() -> Bool {
+        guard state.knowsPlans, planSchedule.beginRound(appliedIndex: raft.appliedIndex) else { return false }
+        let due = state.openPlans.filter { $0.at <= wallTime }
+        guard !due.isEmpty else { return false }
+        let begun = due.map { (plan: $0, steps: $0.steps(in: state)) }
+        // Asked once for all of them: one that is refused again and again must not keep the others from being judged.
+        let mayJudge = planSchedule.mayAttempt(at: now)
+        // One after the other.
+        let first = begun.first { !$0.steps.isEmpty }
+        for (plan, steps) in first.map({ [$0] }) ?? begun {
+            carryOut(ScheduleAdvisor(observed: observed).action(for: plan, after: steps), of: plan, after: steps, mayJudge: mayJudge)
+            if planSchedule.hasPendingProposal { return true }
+        }
+        return false
     }
 
-    /// - Parameter at: nil: at once.
-    mutating func plan(_ action: PlannedChange.Action, _ at: Int64?, _ zoneMinutes: Int, _ id: UInt64, _ m: RequestMetadata) {
-        if let refusal = refusalOfPlans { return refuse(id, refusal) }
-        if let key = m.idempotencyKey, let known = state.plans?.last(where: { $0.requestID == key }) {
-            let summary = "\(known.action.text) was planned for \(known.beginText)"
-            return effects.append(.reply(id: id, .success(ClusterReply(operationID: known.id, summary: summary, leader: identity.name))))
-        }
-        if let node = action.node {
-            guard let record = state.nodes[node] else { return refuse(id, notFound(node)) }
-            guard record.kind == .data else {
-                return refuse(id, .refusal("node.has_data", "node \"\(node)\" is a witness and has no PostgreSQL", nil))
+    private mutating func carryOut(_ action: ScheduleAdvisor.Action, of plan: PlannedChange, after steps: [PlanStep], mayJudge: Bool) {
+        switch action {
+        case .wait: break
+        case .end(let status, let message): end(plan, status, message)
+        case .recordRefusal(let why):
+            let index: LogIndex? = propose(.notePlan(id: plan.id, .refused(why)), rules: RuleMention.ids(in: why))
+            planSchedule.recordProposal(at: index)
+        case .attempt(let request, let isLate):
+            guard mayJudge else { return }
+            let metadata: RequestMetadata = plan.metadata(step: steps.count + 1)
+            if let refusal = judge(request, metadata: metadata).refusal {
+                planSchedule.backOff(now: now)
+                let why: String = refusal.checks.first?.actual ?? refusal.message
+                let next: ScheduleAdvisor.Action = ScheduleAdvisor(observed: observed).postpone(plan, after: steps, because: why)
+                return carryOut(next, of: plan, after: steps, mayJudge: false)
             }
-        }
-        var plan = PlannedChange(
-            id: "plan-\(raft.lastIndex.next)", action: action, at: at ?? wallTime, zoneMinutes: zoneMinutes, by: m.actor,
-            requestID: m.idempotencyKey ?? m.requestID, reason: m.reason, overrides: m.overrides)
-        plan.runID = m.runID
-        plan.createdAt = wallTime
-        var review = ChangeReview(m)
-        review.ask("plan.time", plan.at >= wallTime, or: "\(plan.beginText) is over", "give a time that is to come, or `+2h`")
-        let next = nextStep(of: plan, after: [])
-        if at == nil, case .nothing(let why) = next {
-            return effects.append(.reply(id: id, .success(ClusterReply(alreadySo: true, summary: why, leader: identity.name))))
-        }
-        foresee(next, plan, beginsNow: at == nil, &review)
-        guard isGranted(review, id) else { return }
-        let summary = at == nil ? "\(action.text) began" : "\(action.text) is planned for \(plan.beginText)"
-        propose(
-            .addPlan(plan), rules: ["D9"], actor: m.actor, requestID: m.idempotencyKey, trace: m.requestID,
-            reply: .init(id: id, success: ClusterReply(operationID: plan.id, summary: summary, leader: identity.name)))
-    }
-
-    /// What the checks say now: it counts when the change begins now, and else it is only told.
-    private func foresee(_ next: PlannedStep, _ plan: PlannedChange, beginsNow: Bool, _ review: inout ChangeReview) {
-        var objection: BastionError?
-        switch state.reasonDeferred(plan).map(PlannedStep.waits) ?? next {
-        case .request(let request):
-            let judged = judge(request, metadata(of: plan, step: 1))
-            (objection, review.steps, review.target) = (judged.refusal, judged.steps, judged.target)
-        case .waits(let why): objection = .refusal("node.healthy", why, "see `pgbastion status`")
-        case .soon: review.steps = ["restart the first server whose settings wait for it"]
-        case .nothing(let why): review.steps = ["nothing, if it were now: \(why)"]
-        }
-        if beginsNow {
-            if let objection { review.ask(objection.checks.first?.id ?? "node.healthy", objection) }
-            if plan.action.hasSeveralSteps { review.steps.append("go on with the next server, the primary last") }
-        } else {
-            if let objection { review.steps = ["note: now it would be refused: \(objection.checks.first?.actual ?? objection.message)"] }
-            review.steps.insert("begin at \(plan.beginText), if the checks allow it then; try for 5 min", at: 0)
+            if isLate { return end(plan, .refused, "given up after 5 min: \(plan.message)") }
+            log(.info, "plan.begins", "\(plan.action.text), as planned", ["plan": plan.id, "request_id": metadata.requestID.rawValue])
+            let before = raft.lastIndex
+            handle(request, id: 0, metadata, nil)
+            planSchedule.recordAttempt(proposedThrough: raft.lastIndex > before ? raft.lastIndex : nil, now: now)
         }
     }
 
-    mutating func cancelPlan(_ plan: String, _ id: UInt64, _ m: RequestMetadata) {
-        guard let found = state.plans?.last(where: { $0.id == plan }) else {
-            return refuse(id, BastionError(.notFound, "plan \"\(plan)\" is not known", hint: "see `pgbastion plan list`"))
-        }
-        if found.status == .cancelled {
-            return effects.append(.reply(id: id, .success(ClusterReply(alreadySo: true, summary: "\(plan) was cancelled"))))
-        }
-        let running = steps(of: found).first(where: \.isOpen)
-        var review = ChangeReview(m)
-        review.ask("plan.open", found.status == .waiting, or: "\(plan) has ended: \(found.message)")
-        // Of several steps those that are left do not come any more.
-        if !found.action.hasSeveralSteps, found.status == .waiting, let running {
-            review.ask("plan.open", false, or: "\(plan) has begun", "cancel what it began: `pgbastion op cancel \(running.id)`")
-        }
-        review.steps = ["do not begin the \(found.action.text)"]
-        guard isGranted(review, id) else { return }
-        let message = "cancelled by \(m.actor)" + (m.reason.map { ": \($0)" } ?? "")
-        propose(
-            .notePlan(id: plan, .ended(.cancelled, message)), actor: m.actor, requestID: m.idempotencyKey, trace: m.requestID,
-            reply: .init(id: id, success: ClusterReply(summary: "\(plan) is cancelled", leader: identity.name)))
-    }
-
-    /// What the leader says to a change now; it happens to a copy.
-    func judge(_ request: ClusterRequest, _ m: RequestMetadata) -> (refusal: BastionError?, steps: [String], target: NodeName?) {
-        var copy = self
-        copy.isRehearsal = true
-        copy.effects = []
-        copy.handle(request, id: 0, m, nil)
-        switch copy.rehearsed(0) {
-        case .success(let reply): return (nil, reply.plan?.steps ?? [], reply.target)
-        case .failure(let error): return (error, [], nil)
-        }
-    }
-
-    /// A step is carried out as if whoever planned it had asked now.
-    func metadata(of plan: PlannedChange, step: Int) -> RequestMetadata {
-        RequestMetadata(
-            requestID: RequestID("\(plan.stepPrefix)\(step)") ?? plan.requestID, actor: "\(plan.by) (\(plan.id))", reason: plan.reason,
-            overrides: plan.overrides, runID: plan.runID)
+    private mutating func end(_ plan: PlannedChange, _ status: PlannedChange.Status, _ message: String) {
+        planSchedule.resetBackoff()
+        log(status == .done ? .info : .warning, "plan.ended", "\(plan.action.text): \(status.rawValue): \(message)", ["plan": plan.id])
+        let index: LogIndex? = propose(.notePlan(id: plan.id, .ended(status, message)))
+        planSchedule.recordProposal(at: index)
     }
 }

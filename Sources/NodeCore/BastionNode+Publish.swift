@@ -2,55 +2,75 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-/// What a node shows to its proxy and its transport.
+/// What a node shows to its shell: routes, peers and views.
 extension BastionNode {
-    mutating func route() {
-        let table: RoutingTable = routingView.table
+    mutating func publish() {
+        let routing: RoutingView = routingView
+        let table: RoutingTable = routing.table
         emit(publisher.publish(route: table))
         let members: [NodeRecord] = knownMembers
         emit(publisher.publish(members: members, localMember: identity.memberID, isRestoring: state.barrier != nil))
         emit(publisher.publish(authority: state.authority))
+        let hasHeardOfLeader: Bool = raft.leader != nil || leadership.lastContact != nil
+        history.record(routing: routing, table: table, hasHeardOfLeader: hasHeardOfLeader, wallTime: wallTime)
     }
 
-    /// No leader was heard for `leases.wait` (PX2).
-    var isCutOff: Bool {
-        guard raft.role != .leader else { return false }
-        guard let contact = leadership.lastContact else { return true }
-        return now.since(contact) > .milliseconds(state.leases.waitMilliseconds)
+    private var routingView: RoutingView {
+        let leads: Bool = raft.role == .leader
+        return RoutingView(
+            state: state, reports: reports.byNode, me: identity.name, holdsLease: agentContext.holdsLease,
+            isCutOff: !leads && leadership.isCutOff(leases: state.leases, now: now),
+            splitBrain: leads ? decisions.latest.splitBrain : freshLeaderReport?.splitBrain ?? false, settings: policy.settings, now: now)
     }
 
-    var isSplitBrain: Bool { raft.role == .leader ? decision.splitBrain : freshLeaderReport?.splitBrain ?? false }
+    var knownMembers: [NodeRecord] { replay.knownMembers(raft: raft, state: state) }
 
-    var routingView: RoutingView {
-        RoutingView(
-            state: state, reports: reports.byNode, me: identity.name, holdsLease: agentContext.holdsLease, isCutOff: isCutOff,
-            splitBrain: isSplitBrain, settings: policy.settings, now: now)
+    var observed: ClusterObservation {
+        ClusterObservation(
+            identity: identity, state: state, raft: raft, reports: reports, settings: policy.settings, now: now, wallTime: wallTime)
     }
 
-    /// RA24: also before the stored log is applied again.
-    var knownMembers: [NodeRecord] {
-        raft.appliedIndex < min(replayTarget, raft.lastIndex) ? loggedMembers.nodes(of: raft.membership, state: state) : state.memberNodes
+    private var operationViews: OperationViewBuilder {
+        OperationViewBuilder(state: state, wallTime: wallTime, explanation: raft.role == .leader ? policy.explanation : "")
     }
 
-    mutating func emit(_ effect: NodeEffect?) {
-        if let effect { effects.append(effect) }
+    package func view(now: ClockStamp, wallTime: Int64) -> ClusterView {
+        ClusterViewBuilder(
+            observed: observed, operations: operationViews, agentContext: agentContext, routingView: routingView,
+            publishedRoute: publisher.route, address: address?.view, knownMembers: knownMembers, lastLeaderContact: leadership.lastContact,
+            digestAgreement: stateMarks.agreement(reports: reports.byNode, identity: identity, state: state)
+        ).view(now: now, wallTime: wallTime)
     }
 
-    mutating func membershipCommitted(_ entry: LogEntry) {
-        do {
-            let membership = try Membership(decoding: entry.payload)
-            appliedMembership.apply(membership, at: entry.index)
-            tellMembership()
-        } catch {
-            effects.append(.halt(.internal, "membership entry \(entry.index) cannot be read: \(error)"))
+    /// - Parameter id: The request's idempotency key, or its request id.
+    /// - Returns: nil when nothing of it was ever applied here.
+    package func outcome(of id: RequestID) -> RequestOutcome? { operationViews.outcome(of: id) }
+
+    package func memory(_ query: MemoryQuery, now: ClockStamp, wallTime: Int64) -> ClusterMemory? {
+        history.memory(query, now: now, wallTime: wallTime)
+    }
+
+    /// The last entries of this node's log, newest last.
+    package func logEntries(last count: Int) -> [LogEntryView] { raft.lastEntries(count).map { LogEntryView($0) } }
+
+    /// The digest of the state at the last mark this node passed.
+    package var stateMark: StateMark? { stateMarks.latest }
+
+    /// The digest at the mark of this index; nil: not, or not yet, known.
+    package func mark(at index: UInt64) -> StateMark? { stateMarks.mark(at: index) }
+
+    /// Refuses a request before it is forwarded, because a Raft leader of an older version could not even decode it.
+    package func versionRefusal(of request: ClusterRequest) -> BastionError? {
+        switch request {
+        case .plan: UpgradeReadiness.refusalOfPlans(in: state)
+        case .tag: UpgradeReadiness.refusalOfTags(in: state)
+        case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
+        case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
+        default: nil
         }
     }
 
-    /// A member is registered an entry later than it is admitted: who the voters are is told when they have names.
-    mutating func tellMembership() {
-        guard let names = appliedMembership.takeAnnouncement(state: state) else { return }
-        log(.info, "membership.changed", "the voters are \(names.joined(separator: ", "))", ["index": "\(appliedMembership.index)"])
-    }
+    package var leaderName: NodeName? { state.name(of: raft.leader) }
 
     /// The leader as this node knows it.
     package struct LeaderMember: Sendable {

@@ -42,9 +42,9 @@ extension BastionNode {
         if change != .unchanged {
             evaluation.recordChange()
             // A new leader is asked at once and told everything at once.
-            holder.retrySoon(now: now)
+            leaseRenewer.retrySoon(now: now)
             reportSchedule.requestReport()
-            if change == .replaced { measure(.leaderChanged) }
+            if change == .replaced { effects.append(.measured(.leaderChanged)) }
         }
         let leads = raft.role == .leader
         if leads { leadership.recordContact(now: now) }
@@ -55,17 +55,17 @@ extension BastionNode {
             ledger = LeaseLedger(term: raft.term.rawValue, becameLeaderAt: now)
             policy = FailoverPolicy(settings: policy.settings)
             leadership.beginLeading(now: now)
-            addressLeadershipBegan()
-            refusals = RefusalThrottle()
+            address?.beginLeading(raft: raft, now: now)
+            decisions.beginLeading()
             log(.info, "raft.became_leader", "became leader", ["term": "\(raft.term)"])
         } else {
             leadership.endLeading()
             ledger = nil
-            ordersInForce = [:]
-            addressLeadershipEnded()
+            decisions.endLeading()
+            address?.endLeading()
             failPending()
             // Only a leader compares.
-            if stateMarks.recordComparison(isMismatch: false) { measure(.digestMismatch(false)) }
+            if stateMarks.recordComparison(isMismatch: false) { effects.append(.measured(.digestMismatch(false))) }
             log(.warning, "raft.lost_leader", "lost leader", ["term": "\(raft.term)"])
         }
     }
@@ -94,34 +94,82 @@ extension BastionNode {
         case .membership: membershipCommitted(entry)
         case .command:
             do {
-                let command = try StateCodec.decode(ClusterEntry.self, entry.payload)
-                if !command.command.isOnlyKept { evaluation.recordChange() }
-                let whole = checksInvariants ? state : nil
-                let before = lookingBack
-                let result = state.apply(command, term: entry.term.rawValue, index: entry.index.rawValue)
-                if let whole { checkInvariants(after: whole) }
-                tellMembership()
-                noteApplied(command, result, before: before)
-                measureApplied(entry, command.command, result, before: before)
-                if case .digestMark(let id) = command.command, result == .applied { passMark(id, at: entry.index) }
-                answerProposal(at: entry.index, term: entry.term, result)
+                apply(try StateCodec.decode(ClusterEntry.self, entry.payload), of: entry)
             } catch {
                 effects.append(.halt(.internal, "entry \(entry.index) cannot be read by this version: \(error)"))  // RA20
             }
         }
         for id in reads.removeReady(appliedIndex: raft.appliedIndex) { effects.append(.readConfirmed(id: id, true)) }
         proposals.unblockPolicy(appliedThrough: entry.index)
-        markState(at: entry.index)
+        if StateMarkTracker.isPeriodicMark(entry.index) { effects.append(.digest(state, index: entry.index.rawValue)) }
         // The shell reads whom to let in when it is told the members, and the state was an old one until now.
-        if entry.index == replayTarget { publisher.invalidatePeers() }
+        if entry.index == replay.target { publisher.invalidatePeers() }
         prepareSnapshotIfDue(at: entry.index)
     }
 
-    /// What notes about an entry compare with. Not the whole state: all of it that the entry changes would be copied.
-    private var lookingBack: ClusterState {
+    private mutating func apply(_ command: ClusterEntry, of entry: LogEntry) {
+        if !command.command.isOnlyKept { evaluation.recordChange() }
+        let whole: ClusterState? = invariants.isEnabled ? state : nil
+        // Not the whole state: all of it that the entry changes would be copied.
         var before = ClusterState()
         (before.operation, before.directives) = (state.operation, state.directives)
-        return before
+        let result: ApplyResult = state.apply(command, term: entry.term.rawValue, index: entry.index.rawValue)
+        if let whole, let broken = state.brokenInvariant(after: whole) {
+            effects.append(.halt(.internal, "broken invariant at entry \(raft.appliedIndex): \(broken)"))
+        }
+        tellMembership()
+        CommandEvents.log(command, result: result, before: before, state: state, identity: identity, effects: &effects)
+        if let latency = proposals.stopTimer(for: entry.index, now: now), raft.role == .leader, entry.term == raft.term {
+            effects.append(.measured(.applied(latency)))
+        }
+        if result == .applied {
+            if entry.index > replay.target { CommandEvents.measure(command.command, before: before, state: state, effects: &effects) }
+            noteApplied(command, at: entry.index)
+        }
+        answerProposal(at: entry.index, term: entry.term, result)
+    }
+
+    /// What a command means for this node beyond the state.
+    private mutating func noteApplied(_ entry: ClusterEntry, at index: LogIndex) {
+        switch entry.command {
+        case .assignPrimary(let assignment):
+            // LE8: only what this leader assigned in this term; entries of earlier terms are applied after a start as well.
+            if raft.role == .leader, entry.proposedTerm == raft.term.rawValue { ledger?.assigned(assignment.token) }
+        case .settleLeaseWait(let milliseconds):
+            if raft.role == .leader { ledger?.settled(milliseconds: milliseconds) }
+        // The shell asks again whom to let in when it is told the members.
+        case .raiseFeatures, .requirePrograms, .finalizeUpgrade: publisher.invalidatePeers()
+        case .digestMark(let id):
+            effects.append(.digest(state, index: index.rawValue))
+            if stateMarks.removeAwaitedArchive(id: id) { handOutState(id, at: index) }
+        default: break
+        }
+        proposals.unblockPolicy(appliedThrough: raft.appliedIndex)
+    }
+
+    private mutating func membershipCommitted(_ entry: LogEntry) {
+        do {
+            let membership = try Membership(decoding: entry.payload)
+            appliedMembership.apply(membership, at: entry.index)
+            tellMembership()
+        } catch {
+            effects.append(.halt(.internal, "membership entry \(entry.index) cannot be read: \(error)"))
+        }
+    }
+
+    /// A member is registered an entry later than it is admitted: who the voters are is told when they have names.
+    private mutating func tellMembership() {
+        guard let names = appliedMembership.takeAnnouncement(state: state) else { return }
+        log(.info, "membership.changed", "the voters are \(names.joined(separator: ", "))", ["index": "\(appliedMembership.index)"])
+    }
+
+    /// - Parameter index: Of the entry that was applied last.
+    mutating func handOutState(_ id: String, at index: LogIndex) {
+        effects.append(
+            .archive(
+                ArchivedSnapshot(
+                    id: id, state: state, index: index.rawValue, term: appliedTerm.rawValue,
+                    configIndex: appliedMembership.index.rawValue, members: appliedMembership.archivedMembers(state: state))))
     }
 
     /// ST6: due every 4,096 entries or 8 MiB. A large state takes long to encode, which consensus does not wait for.
@@ -161,7 +209,7 @@ extension BastionNode {
         case .answered(let id, let isConfirmed): effects.append(.readConfirmed(id: id, isConfirmed))
         case .awaitingApply: break
         case .untracked:
-            if finishAddressRound(context: read.context, confirmed: read.index != nil) { return }
+            if address?.finishRound(context: read.context, confirmed: read.index != nil) == true { return }
             finishLease(context: read.context, confirmed: read.index != nil)
         }
     }
@@ -216,35 +264,7 @@ extension BastionNode {
     }
 
     private mutating func answerProposal(at index: LogIndex, term: Term, _ result: ApplyResult) {
-        guard let pending = proposals.remove(at: index) else { return }
-        guard pending.term == term else {
-            refuse(pending.reply.id, BastionError(.unavailable, "the request was lost in a change of leader", hint: "try again"))
-            return
-        }
-        switch result {
-        case .applied: effects.append(.reply(id: pending.reply.id, .success(pending.reply.success)))
-        case .rejected(let rule, let reason):
-            if pending.reply.rejectionMeansAlreadySo {
-                var success = pending.reply.success
-                success.alreadySo = true
-                effects.append(.reply(id: pending.reply.id, .success(success)))
-            } else {
-                refuse(pending.reply.id, rejection(rule, reason))
-            }
-        }
-    }
-
-    private func rejection(_ rule: String, _ reason: String) -> BastionError {
-        if rule == "locked" { return lockedByRun(reason) }
-        let code: ErrorCode = rule == "no_operation_in_progress" ? .locked : .preconditionFailed
-        return BastionError(
-            code, "refused: \(reason)", detail: "rule \(rule). Nothing was changed",
-            checks: [FailedCheck(id: rule, actual: reason)])
-    }
-
-    mutating func refuse(_ id: UInt64, _ error: BastionError) {
-        recordRefusal(of: id, error)
-        effects.append(.reply(id: id, .failure(error)))
+        if let resolved = proposals.resolve(at: index, term: term, result: result) { answer(id: resolved.id, resolved.answer) }
     }
 
     private mutating func failPending() {
@@ -253,24 +273,5 @@ extension BastionNode {
             hint: "look at the status, then try again")
         for id in proposals.removeAll() { refuse(id, lost) }
         for id in membershipChanges.removeAll() { refuse(id, lost) }
-    }
-
-    package var leaderName: NodeName? {
-        raft.leader.flatMap { state.node(MemberID(rawValue: $0.rawValue))?.name }
-    }
-}
-
-extension ProposalRefusal {
-    func asError(leader: NodeName?) -> BastionError {
-        switch self {
-        case .notLeader:
-            BastionError(
-                .notLeader, "this node is not the leader",
-                hint: leader.map { "ask \"\($0)\", the leader" } ?? "wait with `pgbastion wait leader`")
-        case .busy: BastionError(.busy, "the leader has too many uncommitted entries", hint: "try again in a second")
-        case .tooLarge: BastionError(.tooLarge, "the request is larger than one entry may be (256 KiB)")
-        case .transferring:
-            BastionError(.busy, "leadership is being transferred", hint: "try again in a second")
-        }
     }
 }

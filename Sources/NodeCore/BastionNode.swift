@@ -14,19 +14,18 @@ package struct BastionNode: Sendable {
     package internal(set) var state = ClusterState()
     package internal(set) var agent = NodeAgent()
     package internal(set) var policy: FailoverPolicy
-    var holder: LeaseHolder
     /// Present while this node leads (LE8).
     package internal(set) var ledger: LeaseLedger?
 
-    // What this node knows of itself.
+    // What the shell has reported.
     package internal(set) var guardStatus: GuardStatus?
     package internal(set) var facts: PostgresFacts?
     package internal(set) var pledgedBallot: FencingToken
-    var provenPeers: [MemberID] = []
-    var progressRecorder: ProgressRecorder
-    let loggedMembers: LoggedMembers
+    private(set) var provenPeers: [MemberID] = []
+    private(set) var offeredAuthority: AuthorityOffer?
 
     // Components: each owns its state, and none knows the node.
+    let replay: LogReplay
     var proposals: ProposalTracker = ProposalTracker()
     var reads: ReadTracker = ReadTracker()
     var membershipChanges: MembershipChangeQueue = MembershipChangeQueue()
@@ -35,72 +34,65 @@ package struct BastionNode: Sendable {
     var stateMarks: StateMarkTracker = StateMarkTracker()
     var reports: ReportStore
     var reportSchedule: ReportScheduler = ReportScheduler()
-    var publisher: Publisher = Publisher()
+    var progressRecorder: ProgressRecorder
+    var leaseRenewer: LeaseRenewer
+    var leaseRelay: LeaseRelayTracker = LeaseRelayTracker()
+    var orderedHold: OrderedHoldTracker
+    var shutdown: ShutdownCoordinator
+    /// nil without `vip.address`.
+    var address: VirtualIPController?
     var actions: ActionTracker = ActionTracker()
-    var promotionGate: PromotionGate = PromotionGate()
+    var hooks: HookDispatcher = HookDispatcher()
+    var decisions: DecisionTracker = DecisionTracker()
     var planSchedule: PlanScheduler = PlanScheduler()
     var requests: RequestTracker = RequestTracker()
-    var refusals: RefusalThrottle = RefusalThrottle()
     var leadership: LeadershipTracker = LeadershipTracker()
+    var publisher: Publisher = Publisher()
+    var history: HistoryRecorder = HistoryRecorder()
     var stalls: StallDetector = StallDetector()
     var evaluation: EvaluationScheduler
     var ticks: TickCounter
+    var invariants: InvariantChecker
 
     // Book-keeping of this step and of what is under way.
-    var now: ClockStamp
+    private(set) var now: ClockStamp
     /// When the next `tick` is needed if nothing else comes until then.
     package private(set) var wakeAt: ClockStamp
-    var wallTime: Int64 = 0
+    private(set) var wallTime: Int64 = 0
     var effects: [NodeEffect] = []
     /// The checks of the request that is being carried out.
     var review = ChangeReview()
     /// This value is a copy, made to see what a request would do.
     var isRehearsal = false
     var appliedTerm = Term.zero
-    var hookWatch = HookWatch()
-    var decision = PolicyDecision()
-    var ordersInForce: [NodeName: NodeOrder] = [:]
-    var offeredAuthority: AuthorityOffer?
-    var leaseRelay: LeaseRelay?
-    var stopping: Stopping?
-    var orderedHold: OrderedHold?
-    var wasSplitBrain = false
     var isRemoved = false
-    let checksInvariants: Bool
-    /// One of its invariants is broken, and it said so.
-    var isContradicted = false
-    /// VI1; nil without `vip.address`.
-    var address: AddressDuty?
-    /// nil before the first step.
-    var history: ClusterHistory?
-    /// RA14: the end of the log at the start; before it is applied again the state is that of an old snapshot.
-    let replayTarget: LogIndex
 
     package init(
         identity: NodeIdentity, durable: DurableState, settings: NodeSettings, pledgedBallot: FencingToken, seed: UInt64,
         now: ClockStamp, progress: MemberProgress = MemberProgress()
     ) throws {
         progressRecorder = ProgressRecorder(stored: progress)
-        loggedMembers = LoggedMembers(entries: durable.entries)
         reports = ReportStore(localNode: identity.name)
         self.identity = identity
         self.pledgedBallot = pledgedBallot
         self.now = now
         startedAt = now
         electionFollowsLease = settings.electionFollowsLease
-        checksInvariants = settings.checksInvariants
+        invariants = InvariantChecker(isEnabled: settings.checksInvariants)
         ticks = TickCounter(now: now)
         evaluation = EvaluationScheduler(now: now)
         wakeAt = now.advanced(by: EvaluationScheduler.busyInterval)
         raft = RaftNode(
             id: ServerID(rawValue: identity.memberID.rawValue), settings: settings.raft, durable: durable,
             initialMembership: Membership(), seed: seed)
-        replayTarget = raft.lastIndex
+        replay = LogReplay(target: raft.lastIndex, entries: durable.entries)
         appliedMembership = AppliedMembership(
             index: durable.snapshot?.index ?? .zero, membership: durable.snapshot?.membership ?? Membership())
         policy = FailoverPolicy(settings: settings.policy)
-        holder = LeaseHolder(daemon: identity.daemon)
-        address = settings.virtualAddress.map(AddressDuty.init)
+        leaseRenewer = LeaseRenewer(member: identity.memberID, daemon: identity.daemon)
+        orderedHold = OrderedHoldTracker(member: identity.memberID)
+        shutdown = ShutdownCoordinator(member: identity.memberID)
+        address = settings.virtualAddress.map(VirtualIPController.init)
         if let snapshot = durable.snapshot {
             state = try StateCodec.decode(ClusterState.self, snapshot.data)
             appliedTerm = snapshot.term
@@ -133,7 +125,7 @@ package struct BastionNode: Sendable {
         takeUpEarlyRequests()
         evaluation.classify(inputs)
         for input in inputs {
-            if !evaluation.hasPendingChange, isNews(input) { evaluation.recordChange() }
+            if !evaluation.hasPendingChange, input.isNews(knownFacts: facts, guardStatus: guardStatus) { evaluation.recordChange() }
             handle(input)
         }
         drainRaft()
@@ -155,9 +147,8 @@ package struct BastionNode: Sendable {
             drainRaft()
             report()
             recordProgress()
-            route()
+            publish()
             callHooks()
-            remember()
             noteThought()
             checkInvariants()
         }
@@ -175,14 +166,14 @@ package struct BastionNode: Sendable {
         case .observed(let facts): self.facts = facts
         case .guardReported(let report): guardReported(report)
         case .guardLost: guardStatus = nil
-        case .addressReported(let status): addressReported(status)
+        case .addressReported(let status): address?.record(status, effects: &effects)
         case .peersProven(let members): provenPeers = members.sorted()
         case .authorityOffered(let offer): offeredAuthority = offer
-        case .hookAnswered(let token, let refusal): promotionGate.resolve(token: token, refusal: refusal)
+        case .hookAnswered(let token, let refusal): hooks.recordAnswer(token: token, refusal: refusal)
         case .effectFinished(let id, let outcome):
             guard let action = actions.finish(id: id) else { return }
             agent.finished(action, outcome, now: now)
-            logOutcome(action, outcome)
+            AgentEvents.logOutcome(of: action, outcome: outcome, effects: &effects)
         case .jobProgressed(let progress):
             for failed in agent.progressed(progress) { log(.warning, "agent.copy_method_failed", failed) }
         case .pledgePersisted(let ballot): pledgedBallot = max(pledgedBallot, ballot)
@@ -222,17 +213,22 @@ package struct BastionNode: Sendable {
         }
     }
 
-    private mutating func logOutcome(_ action: PostgresAction, _ outcome: PostgresOutcome) {
-        if case .recovered(let point) = outcome { log(.info, "agent.recovered", point.summary) }
-        guard case .failed(let error) = outcome else { return }
-        log(
-            .warning, "agent.action_failed", error.message, ["action": action.name, "detail": error.detail ?? "", "hint": error.hint ?? ""])
+    private mutating func checkInvariants() {
+        guard invariants.isDue, !isRemoved else { return }
+        var broken: String? = InvariantChecker.brokenInvariant(
+            raft: raft, ledger: ledger, state: state, unanswered: proposals.awaitingReplyCount, membershipIndex: appliedMembership.index)
+        for effect in effects where broken == nil {
+            broken = InvariantChecker.brokenInvariant(effect: effect, state: state, member: identity.memberID, pledgedBallot: pledgedBallot)
+        }
+        if let broken { effects.append(invariants.halt(broken: broken)) }
     }
 
-    mutating func log(
-        _ level: NodeEvent.Level = .info, _ name: String, _ message: String, _ fields: [String: String] = [:]
-    ) {
-        effects.append(.log(NodeEvent(level, name, message, fields)))
+    mutating func log(_ level: NodeEvent.Level, _ name: String, _ message: String, _ fields: [String: String] = [:]) {
+        effects.log(level, name, message, fields)
+    }
+
+    mutating func emit(_ effect: NodeEffect?) {
+        if let effect { effects.append(effect) }
     }
 }
 
@@ -244,7 +240,7 @@ package struct NodeSettings: Sendable, Hashable {
     package var policy = PolicySettings()
     /// nil: none is configured.
     package var virtualAddress: VirtualAddressSettings?
-    /// BastionNode+Invariants.swift.
+    /// See `InvariantChecker`.
     package var checksInvariants = true
     package init() {}
 }
@@ -258,37 +254,4 @@ extension RaftSettings {
 
 extension NodeInput {
     var isTick: Bool { if case .tick = self { true } else { false } }
-}
-
-extension PostgresAction {
-    /// The case's name, for logs.
-    package var name: String {
-        switch self {
-        case .initialize: "initialize"
-        case .recover: "recover"
-        case .prepareStandby: "prepare_standby"
-        case .prepareInPlaceStart: "prepare_in_place_start"
-        case .applySettings: "apply_settings"
-        case .ensureRoles: "ensure_roles"
-        case .ensureSlots: "ensure_slots"
-        case .carrySlots: "carry_slots"
-        case .copySlots: "copy_slots"
-        case .dropCopies: "drop_copies"
-        case .advanceSlots: "advance_slots"
-        case .leaveGap: "leave_gap"
-        case .keepSlots: "keep_slots"
-        case .moveSlots: "move_slots"
-        case .stopReceiver: "stop_receiver"
-        case .proveSynchronousWait: "prove_synchronous_wait"
-        case .freeReplay: "free_replay"
-        case .awaitPromotion: "await_promotion"
-        case .checkpoint: "checkpoint"
-        case .reserveTimeline: "reserve_timeline"
-        case .inspectStopped: "inspect_stopped"
-        case .clone: "clone"
-        case .rewind: "rewind"
-        case .finishRejoin: "finish_rejoin"
-        case .quarantine: "quarantine"
-        }
-    }
 }

@@ -4,10 +4,10 @@ import RaftCore
 
 /// Reduces a node's state and reports to what `ChangeChecks` reads.
 struct FactCollector {
-    let node: BastionNode
+    let observed: ClusterObservation
     let now: ClockStamp
 
-    private var state: ClusterState { node.state }
+    private var state: ClusterState { observed.state }
 
     var facts: ClusterFacts {
         var facts = ClusterFacts()
@@ -15,7 +15,7 @@ struct FactCollector {
         facts.primary = state.primary.map { ($0.node, $0.phase == .serving ? .serving : $0.phase == .ended ? .ended : .assigned) }
         facts.operation = state.operation.map(\.facts)
         facts.hasRestartHold = state.hold != nil
-        facts.upstream = node.standbyView?.upstream.address
+        facts.upstream = observed.standbyView?.upstream.address
         return facts
     }
 
@@ -26,8 +26,8 @@ struct FactCollector {
         var facts = ClusterFacts.Node(name: record.name, assessment: assessment(of: record))
         facts.isWitness = record.kind != .data
         facts.isDrained = record.drained
-        facts.isVoter = node.raft.membership.voters.contains(server)
-        facts.isInContact = node.contact(with: server) == .answers
+        facts.isVoter = observed.raft.membership.voters.contains(server)
+        facts.isInContact = observed.contact(with: server) == .answers
         facts.isStreaming = report?.isStreaming == true
         facts.lagBytes = (primaryServer?.flushLSN ?? .zero) - (own?.replayedLSN ?? .zero)
         facts.isReplayPaused = own?.isReplayPaused == true
@@ -45,7 +45,7 @@ struct FactCollector {
         assessment.serverRole = report?.facts?.server.map { $0.isInRecovery ? "standby" : "primary" }
         assessment.unfitReason = report?.unfitToLead
         assessment.suspended = report?.facts?.refusesSessions == true
-        assessment.unverifiedData = state.primary.flatMap { node.unverifiedData(of: record, $0) } != nil
+        assessment.unverifiedData = state.primary.flatMap { observed.unverifiedData(of: record, $0) } != nil
         let lost: [SlotForecast.Fate] = slotFates(on: record.name).filter { $0.state == .impossible }
         assessment.slotObstacle = lost.first.map { (first: SlotForecast.Fate) -> String in
             let names: String = lost.map { "\"\($0.slot)\"" }.joined(separator: ", ")
@@ -74,16 +74,11 @@ struct FactCollector {
 
     private var primaryServer: ServerFacts? { state.primary.flatMap { report(of: $0.node) }?.facts?.server }
 
-    private func report(of name: NodeName) -> NodeReport? { node.currentReport(of: name, at: now) }
+    private func report(of name: NodeName) -> NodeReport? { observed.currentReport(of: name, at: now) }
 }
 
 extension OperationRecord {
     var facts: ClusterFacts.Operation {
         ClusterFacts.Operation(id: id, kind: kind.rawValue, phase: phase.rawValue, from: from, to: to, isAutomatic: isAutomatic)
     }
-}
-
-extension BastionNode {
-    var factCollector: FactCollector { FactCollector(node: self, now: now) }
-    var changeChecks: ChangeChecks { ChangeChecks(facts: factCollector.facts) }
 }

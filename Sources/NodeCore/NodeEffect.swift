@@ -80,3 +80,9 @@ package struct NodeEvent: Sendable, Hashable {
         self.fields = fields
     }
 }
+
+extension [NodeEffect] {
+    mutating func log(_ level: NodeEvent.Level, _ name: String, _ message: String, _ fields: [String: String] = [:]) {
+        append(.log(NodeEvent(level, name, message, fields)))
+    }
+}

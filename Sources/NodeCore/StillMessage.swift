@@ -1,6 +1,5 @@
 import ClusterModel
 import FailoverCore
-import RaftCore
 
 /// Twice a second everybody says that what was reported last still holds. While nothing changes, these few bytes take the place of
 /// the reports: only a member that has shown that it knows them gets one.
@@ -32,46 +31,6 @@ extension StillMessage {
         case (1, 17): self = .report(number: numbers[0], heard: numbers[1])
         case (2, 25): self = .clusterReport(term: numbers[0], since: numbers[1], ageMilliseconds: numbers[2])
         default: throw MalformedMessage(reason: "\(bytes.count) bytes that say nothing")
-        }
-    }
-}
-
-/// Reports that hold on.
-extension BastionNode {
-    mutating func tellLeader(_ own: NodeReport, lane: NodeEffect.Lane) {
-        guard raft.role != .leader, let leader = raft.leader else { return }
-        let member = MemberID(rawValue: leader.rawValue)
-        let known = freshLeaderReport?.items.first { $0.report.node == identity.name }?.report.number
-        if let number = own.number, number == known {
-            effects.append(.send(to: member, .still(.report(number: number, heard: own.heard ?? 0)), lane: .report))
-        } else {
-            send(.report(own), to: member, lane: lane)
-        }
-    }
-
-    /// The leader's report to everybody, in full to whoever does not have what it says.
-    mutating func tellEverybody(_ report: ClusterReport) {
-        reports.recordBroadcast(report, now: now)
-        let still = StillMessage.clusterReport(
-            term: report.term, since: reports.unchangedSince,
-            ageMilliseconds: UInt64(max(0, report.items.map(\.ageMilliseconds).max() ?? 0)))
-        for member in otherMembers {
-            if let node = state.node(member), reports.isBroadcastAcknowledged(by: node.name, now: now) {
-                effects.append(.send(to: member, .still(still), lane: .report))
-            } else {
-                send(.clusterReport(report), to: member, lane: .report)
-            }
-        }
-    }
-
-    mutating func receive(_ still: StillMessage, from: MemberID) {
-        switch still {
-        case .report(let number, let heard):
-            guard let node = state.node(from)?.name else { return }
-            reports.recordKeepalive(from: node, number: number, heard: heard, now: now)
-        case .clusterReport(let term, let since, let age):
-            guard term == raft.term.rawValue, raft.role != .leader, from.rawValue == raft.leader?.rawValue else { return }
-            reports.recordLeaderKeepalive(term: term, since: since, ageMilliseconds: age, now: now)
         }
     }
 }

@@ -28,39 +28,27 @@ struct UpgradeReadiness {
             "upgrade.finalized", "this needs feature level \(level), and the cluster is at level \(committed)",
             "upgrade every member, then run `pgbastion upgrade finalize`")
     }
-}
 
-extension BastionNode {
-    var upgradeReadiness: UpgradeReadiness { UpgradeReadiness(state: state) { currentReport(of: $0, at: now) } }
-
-    /// Refuses a request before it is forwarded, because a Raft leader of an older version could not even decode it.
-    package func versionRefusal(of request: ClusterRequest) -> BastionError? {
-        switch request {
-        case .plan: refusalOfPlans
-        case .tag: refusalOfTags
-        case .finalizeUpgrade: upgradeReadiness.finalizeRefusal
-        case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
-        default: nil
+    /// RA20: why no tag can be set; nil: every member reads tags.
+    static func refusalOfTags(in state: ClusterState) -> BastionError? {
+        guard state.cluster != nil, !state.knowsPlans else { return nil }
+        guard !state.isStandby else {
+            return .refusal("members.upgraded", "a cluster that follows another one has no tags yet", "wait until it is promoted")
         }
+        return olderMember("members.upgraded", "cannot read tags")
     }
 
-    mutating func finalizeUpgrade(id: UInt64, metadata: RequestMetadata) {
-        let readiness: UpgradeReadiness = upgradeReadiness
-        guard !readiness.isFinalized else {
-            let reply = ClusterReply(alreadySo: true, summary: "the feature level is already \(readiness.committedLevel)")
-            return effects.append(.reply(id: id, .success(reply)))
-        }
-        var review = ChangeReview(metadata)
-        review.ask("members.upgraded", readiness.finalizeRefusal)
-        review.steps = [
-            "raise the feature level from \(readiness.committedLevel) to \(FeatureLevel.supported)",
-            "note: no node can be rolled back to an older version afterward",
-        ]
-        guard isGranted(review, id) else { return }
-        propose(
-            .finalizeUpgrade(level: FeatureLevel.supported), rules: ["RA20"], actor: metadata.actor, requestID: metadata.idempotencyKey,
-            trace: metadata.requestID,
-            reply: .init(id: id, success: ClusterReply(summary: "the upgrade is finalized: feature level \(FeatureLevel.supported)")))
+    /// RA20: why nothing can be planned; nil: every member reads plans.
+    static func refusalOfPlans(in state: ClusterState) -> BastionError? {
+        guard state.cluster != nil, !state.knowsPlans else { return nil }
+        return olderMember("members.upgraded", "knows no planned changes")
+    }
+
+    /// RA20: what a member of an older release could not take part in is refused to all.
+    static func olderMember(_ check: String, _ lack: String) -> BastionError {
+        .refusal(
+            check, "a member still runs 1.0.0, which \(lack), or does not answer",
+            "upgrade every member, see `pgbastion version --cluster`; a cluster that has just begun takes it a second later")
     }
 }
 

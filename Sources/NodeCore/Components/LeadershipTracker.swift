@@ -42,4 +42,21 @@ struct LeadershipTracker: Sendable {
     func mayTransfer(cooldown: Duration, now: ClockStamp) -> Bool { transferAttemptedAt.map { now.since($0) >= cooldown } ?? true }
 
     mutating func recordTransferAttempt(now: ClockStamp) { transferAttemptedAt = now }
+
+    /// No leader was heard for `leases.wait` (PX2).
+    func isCutOff(leases: LeaseTerms, now: ClockStamp) -> Bool {
+        lastContact.map { now.since($0) > .milliseconds(leases.waitMilliseconds) } ?? true
+    }
+
+    /// RA17: the caught-up voter to which a leader on the primary's node hands over.
+    func successorAwayFromPrimary(state: ClusterState, raft: RaftNode, reports: [NodeName: TimedReport], now: ClockStamp) -> ServerID? {
+        guard state.operation == nil, state.hold == nil, hasLed(for: .seconds(10), now: now), mayTransfer(cooldown: .seconds(60), now: now)
+        else { return nil }
+        let fit = raft.progress.sorted { $0.key < $1.key }.first { server, progress in
+            !progress.isLearner && progress.ticksSinceContact < 50 && progress.matchIndex == raft.lastIndex
+                && state.node(MemberID(rawValue: server.rawValue)).flatMap { reports[$0.name] }
+                    .map { now.since($0.at) < .seconds(1) } ?? false
+        }
+        return fit?.key
+    }
 }

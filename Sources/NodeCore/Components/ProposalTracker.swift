@@ -24,8 +24,6 @@ struct ProposalTracker: Sendable {
         awaitingReply[index] = PendingProposal(term: term, reply: reply)
     }
 
-    mutating func remove(at index: LogIndex) -> PendingProposal? { awaitingReply.removeValue(forKey: index) }
-
     /// - Returns: The IDs of the unanswered requests, in log order.
     mutating func removeAll() -> [UInt64] {
         let requests: [UInt64] = awaitingReply.sorted { $0.key < $1.key }.map(\.value.reply.id)
@@ -41,6 +39,29 @@ struct ProposalTracker: Sendable {
     }
 
     mutating func unblockPolicy() { policyIndex = nil }
+
+    /// - Returns: The answer for whoever waits for the entry that was applied at `index`.
+    mutating func resolve(at index: LogIndex, term: Term, result: ApplyResult) -> (id: UInt64, answer: Result<ClusterReply, BastionError>)?
+    {
+        guard let pending = awaitingReply.removeValue(forKey: index) else { return nil }
+        var reply: PendingProposal.Reply = pending.reply
+        guard pending.term == term else {
+            return (reply.id, .failure(BastionError(.unavailable, "the request was lost in a change of leader", hint: "try again")))
+        }
+        if case .rejected(let rule, let reason) = result {
+            guard reply.rejectionMeansAlreadySo else { return (reply.id, .failure(Self.rejection(rule: rule, reason: reason))) }
+            reply.success.alreadySo = true
+        }
+        return (reply.id, .success(reply.success))
+    }
+
+    private static func rejection(rule: String, reason: String) -> BastionError {
+        if rule == "locked" { return .lockedByRun(reason) }
+        let code: ErrorCode = rule == "no_operation_in_progress" ? .locked : .preconditionFailed
+        return BastionError(
+            code, "refused: \(reason)", detail: "rule \(rule). Nothing was changed",
+            checks: [FailedCheck(id: rule, actual: reason)])
+    }
 }
 
 /// A proposal somebody waits for.
@@ -53,4 +74,19 @@ struct PendingProposal: Sendable {
     }
     var term: Term
     var reply: Reply
+}
+
+extension ProposalRefusal {
+    func asError(leader: NodeName?) -> BastionError {
+        switch self {
+        case .notLeader:
+            BastionError(
+                .notLeader, "this node is not the leader",
+                hint: leader.map { "ask \"\($0)\", the leader" } ?? "wait with `pgbastion wait leader`")
+        case .busy: BastionError(.busy, "the leader has too many uncommitted entries", hint: "try again in a second")
+        case .tooLarge: BastionError(.tooLarge, "the request is larger than one entry may be (256 KiB)")
+        case .transferring:
+            BastionError(.busy, "leadership is being transferred", hint: "try again in a second")
+        }
+    }
 }

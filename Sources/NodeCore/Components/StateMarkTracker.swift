@@ -50,4 +50,33 @@ struct StateMarkTracker: Sendable {
         awaitedArchives.remove(at: position)
         return true
     }
+
+    /// `agree disagree unknown`: digests of one index, of members of one release.
+    func agreement(reports: [NodeName: TimedReport], identity: NodeIdentity, state: ClusterState) -> String {
+        let others = reports.values.filter { $0.report.node != identity.name && $0.report.version == identity.version }
+        guard let own = latest else { return "unknown" }
+        let marks = others.compactMap(\.report.stateMark).filter { $0.index == own.index }
+        if marks.contains(where: { $0.sha256 != own.sha256 }) { return "disagree" }
+        return marks.count == state.memberNodes.count - 1 ? "agree" : "unknown"
+    }
+
+    /// On the leader.
+    ///
+    /// - Returns: The record of a mismatch that has just appeared.
+    mutating func compare(
+        reports: [NodeName: TimedReport], identity: NodeIdentity, state: ClusterState, wallTime: Int64, effects: inout [NodeEffect]
+    ) -> DecisionRecord? {
+        let disagrees = agreement(reports: reports, identity: identity, state: state) == "disagree"
+        guard recordComparison(isMismatch: disagrees) else { return nil }
+        effects.append(.measured(.digestMismatch(disagrees)))
+        guard disagrees, let own = latest else { return nil }
+        let names = reports.values.filter { $0.report.stateMark?.index == own.index && $0.report.stateMark?.sha256 != own.sha256 }
+            .map(\.report.node.rawValue).sorted().joined(separator: ", ")
+        effects.log(
+            .error, "state_digest_mismatch", "the replicated state of \(names) differs from the leader's at index \(own.index)",
+            ["rule": "CS6", "index": "\(own.index)"])
+        return DecisionRecord(
+            at: wallTime, kind: "state.digest_mismatch", rules: ["CS6"],
+            text: "the state of \(names) differs from the leader's at index \(own.index)")
+    }
 }

@@ -60,8 +60,9 @@ package struct MembershipStatus: Sendable {
         voters = members.filter { node.raft.membership.voters.contains(ServerID(rawValue: $0.memberID.rawValue)) }
         formerMembers = node.state.sortedNodes.filter(\.isFormerMember).map(PeerEndpoint.init)
         isLeader = node.isReadyLeader
-        if summary.hasLeader { reachable = members.filter { node.contact(with: ServerID(rawValue: $0.memberID.rawValue)) == .answers } }
-        isPrimaryServing = node.state.primary.map(node.answers) ?? false
+        let observed: ClusterObservation = node.observed
+        if summary.hasLeader { reachable = members.filter { observed.contact(with: ServerID(rawValue: $0.memberID.rawValue)) == .answers } }
+        isPrimaryServing = node.state.primary.map(observed.answers) ?? false
         awaitsPrimary = summary.hasLeader && node.state.barrier.map { $0.accepted == nil } ?? false
         if let parent = summary.parentID, node.state.barrier.map({ $0.accepted != nil }) ?? true { summary.replacedClusters = [parent] }
         if let facts = node.facts, let server = facts.server, server.systemIdentifier == node.state.systemIdentifier {

@@ -2,10 +2,14 @@ import ClusterModel
 import FailoverCore
 
 /// `loss_within_limit`: a failover whose target is known not to be provable is refused before the old primary is fenced.
-extension BastionNode {
+struct LossCheck {
+    let observed: ClusterObservation
+
+    private var state: ClusterState { observed.state }
+
     /// Only with a primary that no longer answers: a live one is stopped first, and everybody gets its last record.
-    func lossObjection(_ node: NodeName, _ primary: PrimaryRecord, allowed: UInt64?) -> BastionError? {
-        guard primary.phase != .assigned, node != primary.node, fresh(primary.node) == nil else { return nil }
+    func objection(toPromoting node: NodeName, primary: PrimaryRecord, allowed: UInt64?) -> BastionError? {
+        guard primary.phase != .assigned, node != primary.node, observed.fresh(primary.node) == nil else { return nil }
         let answers = expectedAnswers
         guard let position = answers[node]?.position else { return nil }
         if state.synchronous.promisedMode == .off || state.synchronous.rules.allSatisfy({ $0.required == 0 }) {
@@ -26,8 +30,8 @@ extension BastionNode {
     private func unprovenObjection(
         _ node: NodeName, _ primary: PrimaryRecord, _ position: WALPosition, _ allowed: UInt64?
     ) -> BastionError? {
-        guard let end = reports[primary.node]?.report.facts?.server?.flushLSN else { return nil }
-        let limit = allowed ?? policy.settings.maxLagBytes
+        guard let end = observed.reports[primary.node]?.report.facts?.server?.flushLSN else { return nil }
+        let limit = allowed ?? observed.settings.maxLagBytes
         let isUnlimited = allowed == nil && limit == 0
         let loss = end - position.lsn
         guard !isUnlimited, loss > limit else { return nil }
@@ -52,7 +56,7 @@ extension BastionNode {
     private var expectedAnswers: [NodeName: Pledge] {
         var answers: [NodeName: Pledge] = [:]
         for node in state.dataNodes {
-            guard let report = fresh(node.name), let position = report.position else { continue }
+            guard let report = observed.fresh(node.name), let position = report.position else { continue }
             answers[node.name] = Pledge(
                 ballot: state.lastToken.next, node: node.name, memberID: node.memberID, dataID: report.facts?.dataID,
                 position: position, replayed: report.facts?.server?.replayedLSN ?? position.lsn,

@@ -1,10 +1,13 @@
 import ClusterModel
 import FailoverCore
 
-/// Locks and records of runbooks' runs and of backups, on the leader.
-extension BastionNode {
-    /// Nothing but a record in the state changes.
-    mutating func keepRecord(_ request: ClusterRequest, _ id: UInt64, _ m: RequestMetadata) {
+/// Keeps the locks and records of runbook runs and backups.
+struct RunPlanner: RequestPlanner {
+    let observed: ClusterObservation
+    let metadata: RequestMetadata
+
+    /// - Returns: nil if the request is not about such a record.
+    func record(_ request: ClusterRequest) -> RequestDecision? {
         let command: ClusterCommand
         let summary: String
         switch request {
@@ -15,34 +18,25 @@ extension BastionNode {
         case .beatLock(let run): (command, summary) = (.beatLock(runID: run), "the lock of run \(run) is alive")
         case .releaseLock(let run):
             guard state.lock(ofRun: run) != nil else {
-                let reply = ClusterReply(alreadySo: true, summary: "run \(run) has no lock", leader: identity.name)
-                return effects.append(.reply(id: id, .success(reply)))
+                let reply = ClusterReply(alreadySo: true, summary: "run \(run) has no lock", leader: observed.identity.name)
+                return .reply(reply)
             }
             (command, summary) = (.releaseLock(runID: run), "run \(run) released its lock")
         case .recordRun(let run): (command, summary) = (.recordRun(run), "recorded")
         case .appendJournal(let chunk): (command, summary) = (.appendJournal(chunk), "recorded")
         case .digestMark(let mark): (command, summary) = (.digestMark(id: mark), "marked")
-        default: return
+        default: return nil
         }
-        propose(
-            command, actor: m.actor, requestID: m.idempotencyKey, trace: m.requestID,
-            reply: .init(id: id, success: ClusterReply(summary: summary, leader: identity.name)))
+        return .propose(command, reply: ClusterReply(summary: summary, leader: observed.identity.name))
     }
 
     /// While a run has the lock, other changes are refused, except those that `ClusterState.lockRefusing` admits.
-    func lockRefusal(of request: ClusterRequest, _ m: RequestMetadata) -> BastionError? {
+    static func lockRefusal(of request: ClusterRequest, metadata: RequestMetadata, state: ClusterState) -> BastionError? {
         let isFailover = if case .failover = request { true } else { false }
         guard let target = request.lockedNodes(primary: state.primary?.node),
-            let lock = state.lockRefusing(m.claim, target: target, isFailover: isFailover)
+            let lock = state.lockRefusing(metadata.claim, target: target, isFailover: isFailover)
         else { return nil }
-        return lockedByRun(lock.refusal(of: m.claim))
-    }
-
-    func lockedByRun(_ reason: String) -> BastionError {
-        BastionError(
-            .locked, "refused: \(reason)", detail: "Nothing was changed",
-            hint: "see `pgbastion runbook status`; `pgbastion runbook unlock RUN` releases the lock of an abandoned run",
-            checks: [FailedCheck(id: "locked", actual: reason)])
+        return .lockedByRun(lock.refusal(of: metadata.claim))
     }
 }
 
@@ -71,5 +65,14 @@ extension ClusterRequest {
             .rotateToken:
             []
         }
+    }
+}
+
+extension BastionError {
+    static func lockedByRun(_ reason: String) -> BastionError {
+        BastionError(
+            .locked, "refused: \(reason)", detail: "Nothing was changed",
+            hint: "see `pgbastion runbook status`; `pgbastion runbook unlock RUN` releases the lock of an abandoned run",
+            checks: [FailedCheck(id: "locked", actual: reason)])
     }
 }

@@ -2,19 +2,36 @@ import ClusterModel
 import FailoverCore
 import RaftCore
 
-/// The one value every read of every surface is answered from.
-extension BastionNode {
-    package func view(now: ClockStamp, wallTime: Int64) -> ClusterView {
+/// Builds the one value from which every read of every surface is answered.
+struct ClusterViewBuilder {
+    let observed: ClusterObservation
+    let operations: OperationViewBuilder
+    let agentContext: AgentContext
+    let routingView: RoutingView
+    let publishedRoute: RoutingTable?
+    let address: VirtualAddressView?
+    let knownMembers: [NodeRecord]
+    let lastLeaderContact: ClockStamp?
+    let digestAgreement: String
+
+    private var identity: NodeIdentity { observed.identity }
+    private var state: ClusterState { observed.state }
+    private var raft: RaftNode { observed.raft }
+    private var reports: ReportStore { observed.reports }
+    private var guardStatus: GuardStatus? { agentContext.guardStatus }
+    private var facts: PostgresFacts? { agentContext.facts }
+
+    func view(now: ClockStamp, wallTime: Int64) -> ClusterView {
         var v = ClusterView(node: identity.name, clusterName: state.cluster?.name ?? identity.clusterName, version: identity.version)
         v.clusterID = state.cluster?.id
         v.epoch = state.cluster?.epoch ?? 0
         v.capturedAt = WallTime.text(milliseconds: wallTime)
         v.systemIdentifier = state.systemIdentifier
         v.raft = raftView(now)
-        v.staleSeconds = raft.leader == nil ? leadership.lastContact.map { now.since($0).inSeconds } ?? 0 : 0
-        v.peers = raft.role == .leader ? peerViews : reports.leaderReport?.peers ?? peersWithoutLeader
-        v.splitBrain = isSplitBrain
-        v.virtualAddress = address?.view
+        v.staleSeconds = raft.leader == nil ? lastLeaderContact.map { now.since($0).inSeconds } ?? 0 : 0
+        v.peers = raft.role == .leader ? observed.peerViews : reports.leaderReport?.peers ?? peersWithoutLeader
+        v.splitBrain = routingView.splitBrain
+        v.virtualAddress = address
         v.vipOwner = addressOwner
         v.vipReason = addressReason
         let routing = routingView
@@ -33,10 +50,10 @@ extension BastionNode {
         v.runs = state.runs ?? []
         v.plans = state.plans
         v.featureLevel = state.cluster == nil ? nil : state.featureLevel
-        if state.cluster != nil, state.featureLevel < FeatureLevel.supported, upgradeReadiness.finalizeRefusal == nil {
+        if state.cluster != nil, state.featureLevel < FeatureLevel.supported, observed.upgradeReadiness.finalizeRefusal == nil {
             v.availableFeatureLevel = FeatureLevel.supported
         }
-        v.standby = standbyView
+        v.standby = observed.standbyView
         v.hold = state.hold.flatMap { hold in
             state.primary.map {
                 HoldView(
@@ -46,8 +63,9 @@ extension BastionNode {
             }
         }
         v.synchronous = synchronousView
-        v.operation = state.operation.map(operationView)
-        v.recentOperations = state.finished.reversed().map(operationView) + state.directives.compactMap(reinitializeView).reversed()
+        v.operation = state.operation.map(operations.operationView)
+        v.recentOperations =
+            state.finished.reversed().map(operations.operationView) + state.directives.compactMap(operations.reinitializeView).reversed()
         v.directives = state.directives.map(directiveView)
         v.history = state.timelines.filter { $0.forkLSN != nil }.map {
             TimelineView(
@@ -55,8 +73,8 @@ extension BastionNode {
         }
         v.tokens = tokenViews
         v.settings.leaseSeconds = Double(state.leases.durationMilliseconds) / 1000
-        v.settings.restartHoldSeconds = Double(policy.settings.restartHoldMilliseconds) / 1000
-        v.settings.maxLagBytes = policy.settings.maxLagBytes == 0 ? nil : policy.settings.maxLagBytes
+        v.settings.restartHoldSeconds = Double(observed.settings.restartHoldMilliseconds) / 1000
+        v.settings.maxLagBytes = observed.settings.maxLagBytes == 0 ? nil : observed.settings.maxLagBytes
         v.settings.synchronousWanted = state.synchronous.wanted
         v.job = reports[identity.name]?.report.job ?? JobProgress()
         v.decisions = state.decisions
@@ -86,31 +104,13 @@ extension BastionNode {
         r.commitIndex = raft.commitIndex.rawValue
         r.appliedIndex = raft.appliedIndex.rawValue
         r.lastLogIndex = raft.lastIndex.rawValue
-        r.lastContactMilliseconds = r.isLeader ? 0 : leadership.lastContact.map { now.since($0).inMilliseconds }
+        r.lastContactMilliseconds = r.isLeader ? 0 : lastLeaderContact.map { now.since($0).inMilliseconds }
         r.voters = raft.membership.voters.count
-        r.votersReachable = r.isLeader ? raft.votersInContact : freshLeaderReport?.votersReachable ?? (raft.leader == nil ? 1 : 0)
+        r.votersReachable = r.isLeader ? raft.votersInContact : observed.freshLeaderReport?.votersReachable ?? (raft.leader == nil ? 1 : 0)
         r.hasQuorum = r.voters > 0 && raft.leader != nil && r.votersReachable * 2 > r.voters
         r.failuresTolerated = max(0, r.votersReachable - (r.voters / 2 + 1))
         r.digestAgreement = digestAgreement
         return r
-    }
-
-    /// The members as the leader sees them.
-    var peerViews: [PeerView] {
-        let progress = raft.progress
-        return raft.membership.members.compactMap { server -> PeerView? in
-            guard let node = state.node(MemberID(rawValue: server.rawValue)) else { return nil }
-            let isVoter = raft.membership.voters.contains(server)
-            let mine = server == raft.id
-            let contact = progress[server].map { Int64($0.ticksSinceContact) * 10 }
-            var peer = PeerView(
-                name: node.name, address: PeerEndpoint(node).address, suffrage: isVoter ? .voter : .learner,
-                isLeader: mine, reachable: mine || (contact ?? .max) < 1000)
-            peer.lastContactMilliseconds = mine ? 0 : contact
-            peer.matchIndex = mine ? raft.durableIndex.rawValue : progress[server]?.matchIndex.rawValue
-            peer.version = reports[node.name]?.report.version
-            return peer
-        }.sorted { $0.name < $1.name }
     }
 
     private var peersWithoutLeader: [PeerView] {
@@ -148,7 +148,7 @@ extension BastionNode {
         v.standing = node.standing.rawValue
         v.standingReason = node.standingReason.isEmpty ? nil : node.standingReason
         if node.kind == .witness { v.role = .witness }
-        v.assessment = FactCollector(node: self, now: now).assessment(of: node)
+        v.assessment = FactCollector(observed: observed, now: now).assessment(of: node)
         v.drained = node.drained
         v.fenceMethod = node.fence?.method?.rawValue
         if node.fileTags != nil || node.orderedTags != nil { v.tags = node.saidTags }
@@ -189,7 +189,7 @@ extension BastionNode {
         v.rotationReason = node.kind == .data ? routing.reasonOutOfRotation(node) : "witness"
         v.inRotation = isPrimary ? routing.table.primary?.node == node.name : v.rotationReason == nil
         if isPrimary { v.rotationReason = v.inRotation ? nil : "no lease is known" }
-        v.pendingRestartSettings = pendingRestart(server, isPrimary: isPrimary)
+        v.pendingRestartSettings = observed.pendingRestart(server, isPrimary: isPrimary)
         v.pendingRestart = !v.pendingRestartSettings.isEmpty
         v.isAdopted = report.guardStatus?.isAdopted == true
         v.watchdog = report.guardStatus?.watchdog
@@ -224,67 +224,6 @@ extension BastionNode {
         v.sync = row.syncState == "quorum" || row.syncState == "sync" || row.syncState == "potential" ? row.syncState : "async"
     }
 
-    /// Why the new primary may begin. The replicated text has to be the same on every version, so it is put into words here.
-    private func inWords(_ detail: String, from: NodeName?) -> String {
-        let old = from?.rawValue ?? "the old primary"
-        let reasons: [(AssignmentBasis, String)] = [
-            (.never, "the first primary"), (.released, "\(old) has stopped"), (.expired, "the lease of \(old) is over"),
-            (.sameNode, "its old server has ended"), (.attested, "as an operator decided"),
-        ]
-        for (basis, words) in reasons where detail.hasSuffix(", basis \(basis.rawValue)") {
-            return detail.replacing(", basis \(basis.rawValue)", with: ", \(words)")
-        }
-        return detail
-    }
-
-    func operationView(_ o: OperationRecord) -> OperationView {
-        var v = OperationView(id: o.id, kind: o.kind.rawValue, phase: o.phase.rawValue, startedAt: WallTime.text(milliseconds: o.startedAt))
-        let ends = o.phases.dropFirst().map(\.at) + [o.finishedAt ?? wallTime]
-        v.phases = zip(o.phases, ends).map { phase, end in
-            OperationView.Phase(
-                name: phase.name, detail: inWords(phase.detail, from: o.from), elapsedSeconds: Double(max(0, end - phase.at)) / 1000)
-        }
-        v.from = o.from
-        v.to = o.to
-        v.isAutomatic = o.isAutomatic
-        v.requestID = o.requestID?.rawValue
-        v.finishedAt = o.finishedAt.map(WallTime.text)
-        switch o.result {
-        case nil: v.result = .running
-        case .succeeded: v.result = .succeeded
-        case .failed: v.result = .failed
-        case .undone: v.result = .undone
-        case .cancelled: v.result = .failed
-        }
-        let progress = raft.role == .leader && !policy.explanation.isEmpty ? policy.explanation : inWords(o.detail, from: o.from)
-        v.message = o.result == nil ? progress : o.message
-        v.oldTimeline = o.oldTimeline
-        v.newTimeline = o.newTimeline
-        v.lsn = o.phase == .settle ? o.lsn : nil
-        if let certificate = state.certificates.last(where: { $0.operationID == o.id }) {
-            v.provenLossless = certificate.provenZero
-            v.lostBytesMax = certificate.bytesMax
-        }
-        v.fenceMethod = state.primary?.basis.rawValue
-        return v
-    }
-
-    func reinitializeView(_ d: DirectiveRecord) -> OperationView? {
-        guard d.type == .basebackup || d.type == .rewind || d.type == .restart, d.params["operation_id"] == nil else { return nil }
-        let isRestart = d.type == .restart
-        var v = OperationView(
-            id: d.id, kind: isRestart ? "restart" : "reinitialize", phase: d.status.rawValue,
-            startedAt: WallTime.text(milliseconds: d.createdAt))
-        v.to = d.targetNode
-        let done = isRestart ? "restarted" : "reinitialized"
-        v.message = d.error ?? "\(d.targetNode) is \(d.isOpen ? "being \(done)" : done)"
-        v.outageSeconds = d.seconds
-        v.finishedAt = d.completedAt.map(WallTime.text)
-        v.requestID = d.requestID?.rawValue
-        v.result = d.isOpen ? .running : d.status == .completed ? .succeeded : .failed
-        return v
-    }
-
     private func directiveView(_ d: DirectiveRecord) -> DirectiveView {
         var v = DirectiveView(
             id: d.id, type: d.type.rawValue, targetNode: d.targetNode, status: d.status.rawValue,
@@ -299,7 +238,7 @@ extension BastionNode {
     /// E07: the first status that applies.
     private func health(_ v: ClusterView) -> HealthView {
         var h = HealthView()
-        h.proxyHealthy = publisher.route?.primary != nil || (v.standby != nil && publisher.route?.replicas.isEmpty == false)
+        h.proxyHealthy = publishedRoute?.primary != nil || (v.standby != nil && publishedRoute?.replicas.isEmpty == false)
         let mine = v.nodes.first { $0.name == identity.name }
         h.role = identity.kind == .witness ? .witness : mine?.role ?? .unknown
         let server = agentContext.server
@@ -327,4 +266,56 @@ extension BastionNode {
         }
         return h
     }
+
+    /// What would keep a node from being promoted.
+    private func forecast(_ view: inout NodeView, _ node: NodeRecord, _ now: ClockStamp) {
+        guard state.primary?.node != node.name || state.primary?.phase != .serving else { return }
+        let timed = reports[node.name]
+        func isFresh(_ timed: TimedReport?) -> Bool { timed.map { now.since($0.at) <= .seconds(2) } ?? false }
+        let primary = state.primary.flatMap { reports[$0.node] }
+        view.promotableReasons = CandidateForecast.objections(
+            to: node, state, report: timed?.report, isFresh: isFresh(timed),
+            primaryAnswers: isFresh(primary) && primary?.report.facts?.server != nil)
+        view.promotable = view.promotableReasons.isEmpty
+        view.promotableReason = view.promotableReasons.first
+    }
+
+    private var barrierView: BarrierView? {
+        state.barrier.map { barrier in
+            BarrierView(
+                nodes: barrier.nodes.sorted { $0.key < $1.key }.map { .init(node: $0.key, mark: $0.value) },
+                waitSeconds: Double(barrier.waitMilliseconds) / 1000, claimedPrimary: barrier.claimed, verified: observed.verifiedPrimaries)
+        }
+    }
+
+    private var tokenViews: [TokenView] {
+        state.sortedTokens.map {
+            TokenView(
+                name: $0.name, role: $0.role, createdAt: WallTime.text(milliseconds: $0.createdAt), createdBy: $0.createdBy,
+                rotatedAt: $0.rotatedAt.map(WallTime.text), fingerprint: String($0.digest.prefix(8)))
+        }
+    }
+
+    /// Whose last report says that it has the address.
+    private var addressOwner: NodeName? {
+        if address?.holds == true { return identity.name }
+        return state.sortedNodes.first { node in
+            guard node.name != identity.name, let timed = reports[node.name] else { return false }
+            return timed.report.address?.holds == true && observed.now.since(timed.at) <= .seconds(2)
+        }?.name
+    }
+
+    /// Why this node does not have the address; when nobody has it, why the one that should have it has not.
+    private var addressReason: String? {
+        guard let address, !address.holds else { return nil }
+        let due = address.follows == .leader ? state.name(of: raft.leader) : state.primary?.node
+        guard addressOwner == nil, let due, due != identity.name, let timed = reports[due],
+            observed.now.since(timed.at) <= .seconds(2), let reason = timed.report.address?.reason
+        else { return address.reason }
+        return "\(due): \(reason)"
+    }
+}
+
+extension ClusterState {
+    func name(of server: ServerID?) -> NodeName? { server.flatMap { node(MemberID(rawValue: $0.rawValue))?.name } }
 }

@@ -1,0 +1,22 @@
+import ClusterModel
+import FailoverCore
+import RaftCore
+
+/// RA14: until the log that was on disk at startup is applied again, the state is that of an old snapshot.
+struct LogReplay: Sendable {
+    /// The end of the log at startup.
+    let target: LogIndex
+    private let loggedMembers: LoggedMembers
+
+    init(target: LogIndex, entries: [LogEntry]) {
+        self.target = target
+        loggedMembers = LoggedMembers(entries: entries)
+    }
+
+    func isComplete(raft: RaftNode) -> Bool { raft.appliedIndex >= min(target, raft.lastIndex) }
+
+    /// RA24: includes the members that only the unapplied log names.
+    func knownMembers(raft: RaftNode, state: ClusterState) -> [NodeRecord] {
+        isComplete(raft: raft) ? state.memberNodes : loggedMembers.nodes(of: raft.membership, state: state)
+    }
+}

@@ -1,0 +1,127 @@
+import ClusterModel
+import FailoverCore
+
+/// Decides when the daemon may exit.
+///
+/// PR6: when only the daemon stops, a primary takes a restart hold, so that its server keeps running. GU5, LE10: when the machine goes
+/// down, PostgreSQL is stopped while network and disks still work, and then the lease is released.
+struct ShutdownCoordinator: Sendable {
+    private struct Stopping: Sendable {
+        var since: ClockStamp
+        var holdID: UInt64
+        /// LE3: the first request with this id; the hold counts from it.
+        var firstAskedAt: ClockStamp?
+        var askedAt: ClockStamp?
+        /// As asked first: a reload in between changes nothing.
+        var milliseconds: Int64
+        /// The machine goes down.
+        var endsServer = false
+        var serverEndedAt: ClockStamp?
+        var isGranted = false
+        var isDone = false
+    }
+
+    /// Limit: what PostgreSQL gets for its last checkpoint before the guard ends its sessions one by one.
+    private static let serverBudget: Int64 = 20_000
+    private static let serverLimit: Duration = .seconds(40)
+    /// Limit: how long the node stays to report its WAL position, so that a successor can be proven to have reached it.
+    private static let successorLimit: Duration = .seconds(10)
+
+    private let member: MemberID
+    private var stopping: Stopping?
+
+    init(member: MemberID) { self.member = member }
+
+    var isStopping: Bool { stopping != nil }
+    var isDone: Bool { stopping?.isDone == true }
+
+    /// - Returns: false if a stop has begun already.
+    mutating func beginDaemonStop(holdID: UInt64, holdMilliseconds: Int64, now: ClockStamp) -> Bool {
+        guard stopping == nil else { return false }
+        stopping = Stopping(since: now, holdID: holdID, milliseconds: holdMilliseconds)
+        return true
+    }
+
+    /// Replaces a stop of the daemon alone.
+    ///
+    /// - Returns: false if it has begun already.
+    mutating func beginMachineStop(holdID: UInt64, now: ClockStamp) -> Bool {
+        guard stopping?.endsServer != true else { return false }
+        stopping = Stopping(since: now, holdID: holdID, milliseconds: 0, endsServer: true)
+        return true
+    }
+
+    /// While the machine goes down, the agent may only report what this node has and release its lease.
+    func allows(_ step: AgentStep) -> Bool {
+        switch step {
+        case .release, .persistPledge, .answerPledge, .act(.inspectStopped), .watchClosely: true
+        default: stopping?.endsServer != true
+        }
+    }
+
+    /// - Returns: The hold to ask the leader for.
+    mutating func advance(
+        state: ClusterState, guardStatus: GuardStatus?, isLeader: Bool, knowsEndOfWAL: Bool, now: ClockStamp, effects: inout [NodeEffect]
+    ) -> HoldRequest? {
+        guard var stop = stopping, !stop.isDone else { return nil }
+        defer { stopping = stop }
+        if stop.endsServer {
+            stopServer(&stop, state: state, guardStatus: guardStatus, knowsEndOfWAL: knowsEndOfWAL, now: now, effects: &effects)
+            return nil
+        }
+        let holds = guardStatus?.state == .primary && guardStatus?.token == state.primary?.token && state.leases.mode == .timed
+        if !holds && now.since(stop.since) >= .milliseconds(isLeader ? 1500 : 0) {
+            stop.isDone = true
+            effects.append(.mayStop("this node holds no lease"))
+        } else if stop.isGranted, guardStatus?.holdID == stop.holdID {
+            stop.isDone = true
+            effects.append(.mayStop("a restart hold is in force"))
+        } else if now.since(stop.since) >= .seconds(5) {
+            stop.isDone = true
+            effects.append(.mayStop("no restart hold within 5 s"))
+        } else if holds, stop.askedAt.map({ now.since($0) >= .milliseconds(300) }) ?? true {
+            stop.askedAt = now
+            stop.firstAskedAt = stop.firstAskedAt ?? now
+            return HoldRequest(id: stop.holdID, milliseconds: stop.milliseconds, isOrdered: false)
+        }
+        return nil
+    }
+
+    /// - Returns: nil if the hold is not the one of this stop.
+    mutating func recordHoldGranted(id: UInt64, token: FencingToken) -> GuardOrder? {
+        guard let current = stopping, current.holdID == id, let askedAt = current.firstAskedAt else { return nil }
+        stopping?.isGranted = true
+        return .hold(id: id, token: token, requestedAt: askedAt, durationMilliseconds: current.milliseconds)
+    }
+
+    private func stopServer(
+        _ stop: inout Stopping, state: ClusterState, guardStatus: GuardStatus?, knowsEndOfWAL: Bool, now: ClockStamp,
+        effects: inout [NodeEffect]
+    ) {
+        func leave(_ why: String) {
+            stop.isDone = true
+            effects.append(.mayStop(why))
+        }
+        guard let status = guardStatus else { return leave("no guard answers") }
+        guard status.postmasterPID == nil, status.allProcessesGone else {
+            if status.checkpointBytes != nil { stop.since = now }
+            if now.since(stop.since) >= Self.serverLimit { return leave("the shutdown of PostgreSQL made no progress for 40 s") }
+            return order(.stop(budgetMilliseconds: Self.serverBudget), &stop, now: now, effects: &effects)
+        }
+        let endedAt = stop.serverEndedAt ?? now
+        stop.serverEndedAt = endedAt
+        guard let primary = state.primary, primary.memberID == member, state.leases.mode == .timed, state.paused == nil,
+            now.since(endedAt) < Self.successorLimit
+        else { return leave("PostgreSQL has ended") }
+        guard status.state == .armed, status.token == primary.token else { return }
+        // The end of its WAL is read first: it proves what a successor needs.
+        guard knowsEndOfWAL || now.since(endedAt) >= .seconds(2) else { return }
+        order(.fence(token: primary.token, reason: "LE10: the machine goes down"), &stop, now: now, effects: &effects)
+    }
+
+    private func order(_ order: GuardOrder, _ stop: inout Stopping, now: ClockStamp, effects: inout [NodeEffect]) {
+        guard stop.askedAt.map({ now.since($0) >= .milliseconds(300) }) ?? true else { return }
+        stop.askedAt = now
+        effects.append(.orderGuard(order))
+    }
+}

@@ -1,0 +1,40 @@
+import ClusterModel
+import FailoverCore
+
+/// What a leader must have committed before it does anything else: the cluster, the cluster it follows, and its own registration.
+enum ClusterFounder {
+    struct Step {
+        var command: ClusterCommand
+        var rules: [String] = []
+        /// The leader is registered, and only its entry is out of date.
+        var isUpdate: Bool = false
+    }
+
+    /// - Returns: nil if nothing is missing, or if this node cannot found a cluster.
+    static func nextStep(state: ClusterState, identity: NodeIdentity, settings: PolicySettings) -> Step? {
+        guard state.cluster != nil else {
+            guard let id = identity.clusterID else { return nil }
+            let lease: Int64 = settings.leaseMilliseconds ?? LeaseTimes.ofNewCluster.inMilliseconds
+            return Step(
+                command: .initCluster(id: id, epoch: 1, name: identity.clusterName, leaseMilliseconds: lease, level: FeatureLevel.supported)
+            )
+        }
+        if let wanted = settings.standbyUpstream, mayFollow(state: state), state.standby?.upstream != wanted {
+            return Step(command: .followCluster(wanted), rules: ["D1"])
+        }
+        let own: NodeRecord? = state.nodes[identity.name]
+        let isCurrent: Bool =
+            own?.memberID == identity.memberID && own?.host == identity.host
+            && own?.raftPort == identity.raftPort && own?.postgresPort == identity.postgresPort
+        guard !isCurrent else { return nil }
+        let record = NodeRecord(
+            name: identity.name, memberID: identity.memberID, host: identity.host, raftPort: identity.raftPort,
+            postgresPort: identity.postgresPort, kind: identity.kind, tags: identity.tags)
+        return Step(command: .registerNode(record), isUpdate: own != nil)
+    }
+
+    /// The configuration file only proposes: a cluster that has or had a primary of its own follows no other.
+    private static func mayFollow(state: ClusterState) -> Bool {
+        state.operation == nil && (state.isStandby || (state.standby == nil && state.primary == nil && state.lastToken == .never))
+    }
+}

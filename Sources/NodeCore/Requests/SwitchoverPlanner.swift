@@ -1,0 +1,41 @@
+import ClusterModel
+import FailoverCore
+
+/// Plans a switchover.
+struct SwitchoverPlanner: RequestPlanner {
+    let observed: ClusterObservation
+    let metadata: RequestMetadata
+    let view: ClusterView
+
+    func switchover(to: NodeName?, maxLag: UInt64?, maxTransaction: Double?, review: inout ChangeReview) -> RequestDecision? {
+        let checks = observed.changeChecks
+        let target = to ?? observed.mostAdvanced(checks.switchoverCandidates.compactMap { state.nodes[$0.name] })
+        checks.reviewSwitchover(&review, target: target, maxLagBytes: maxLag, maxTransactionSeconds: maxTransaction)
+        if let target = review.target, let primary = state.primary { review.steps = switchoverSteps(from: primary.node, to: target) }
+        if let refusal = review.refusal { return .refuse(refusal) }
+        guard let target, let primary = state.primary else { return nil }
+        var record = OperationRecord(
+            id: nextOperationID, kind: .switchover, phase: .checkpoint, from: primary.node, to: target,
+            fromToken: primary.token, ballot: state.lastToken.next, isAutomatic: false)
+        record.detail = primary.node.rawValue
+        return start(record, summary: "switchover initiated")
+    }
+
+    private func switchoverSteps(from primary: NodeName, to target: NodeName) -> [String] {
+        let slots = observed.factCollector.slotFates(on: target)
+        let missing = slots.filter { $0.state != .ready && $0.state != .impossible }.map(\.slot)
+        return missing.map { "bring logical slot \($0) to \(target), which may restart its server" } + [
+            "checkpoint on \(primary)", "hold new transactions", "stop \(primary)", "confirm that \(target) has the last record",
+            "promote \(target)", "release the held transactions", "re-attach \(primary) as a replica",
+        ] + slots.map { "the consumer of logical slot \($0.slot) \($0.state == .impossible ? "must begin anew" : "goes on")" }
+            + readinessNotes(from: primary, to: target)
+    }
+
+    private func readinessNotes(from primary: NodeName, to target: NodeName) -> [String] {
+        let current: ClusterView = view
+        let differences: [SettingsComparison.Difference] = current.nodes.filter { $0.name == target }.flatMap(current.settingsDifferences)
+        let obstacle: String? = current.nodes.first { $0.name == primary }?.readiness?.restartObstacle
+        return differences.filter(\.changesBehavior).map { "note: \($0.text)" }
+            + (obstacle.map { ["note: PostgreSQL on \(primary) will not start again: \($0)"] } ?? [])
+    }
+}
