@@ -58,7 +58,7 @@ extension BastionNode {
         case .failover(let to, let loss):
             return FailoverPlanner(observed: observed, metadata: m).failover(to: to, allowedLoss: loss, review: &review)
         case .switchover(let to, let lag, let transaction):
-            return SwitchoverPlanner(observed: observed, metadata: m, view: view(now: now, wallTime: wallTime)).switchover(
+            return SwitchoverPlanner(observed: observed, metadata: m).switchover(
                 to: to, maxLag: lag, maxTransaction: transaction, review: &review)
         case .pause(let seconds, let reason):
             return PausePlanner(observed: observed, metadata: m).pause(seconds: seconds, reason: reason, review: &review)

@@ -89,6 +89,16 @@ struct ClusterObservation {
         return names.sorted()
     }
 
+    /// A view with only the node's address, readiness and pending restart: enough to compare the settings of two nodes.
+    func readinessView(of node: NodeRecord, at now: ClockStamp) -> NodeView {
+        var view = NodeView(name: node.name, host: node.host, postgresPort: node.postgresPort, kind: node.kind)
+        guard !node.isFormerMember, let timed = reports[node.name] else { return view }
+        view.readiness = now.since(timed.at) <= .seconds(2) ? timed.report.facts?.readiness : nil
+        let isPrimary: Bool = state.primary?.node == node.name && state.primary?.phase == .serving
+        view.pendingRestartSettings = pendingRestart(timed.report.facts?.server, isPrimary: isPrimary)
+        return view
+    }
+
     /// D58: settings that are to be smaller on the primary than it runs with.
     var loweredSettings: Set<String> {
         guard let server = state.primary.flatMap({ fresh($0.node)?.facts?.server }) else { return [] }

@@ -4,8 +4,21 @@ import RaftCore
 
 /// Reduces a node's state and reports to what `ChangeChecks` reads.
 struct FactCollector {
-    let observed: ClusterObservation
-    let now: ClockStamp
+    private let observed: ClusterObservation
+    private let now: ClockStamp
+    /// The replicas' command-line settings. Empty if all have the same, because no promotion can then stop replay.
+    private let differingReplicas: [NodeName: [String: Int]]
+
+    init(observed: ClusterObservation, now: ClockStamp) {
+        self.observed = observed
+        self.now = now
+        var replicas: [NodeName: [String: Int]] = [:]
+        for record in observed.state.dataNodes {
+            guard let server = observed.currentReport(of: record.name, at: now)?.facts?.server, server.isInRecovery else { continue }
+            replicas[record.name] = server.commandLineValues
+        }
+        differingReplicas = replicas.values.allSatisfy { $0 == replicas.values.first } ? [:] : replicas
+    }
 
     private var state: ClusterState { observed.state }
 
@@ -58,10 +71,7 @@ struct FactCollector {
     }
 
     private func replayObstacle(promoting candidate: NodeName) -> String? {
-        var replicas: [NodeName: [String: Int]] = [:]
-        for record in state.dataNodes {
-            if let server = report(of: record.name)?.facts?.server, server.isInRecovery { replicas[record.name] = server.commandLineValues }
-        }
+        var replicas: [NodeName: [String: Int]] = differingReplicas
         return replicas.removeValue(forKey: candidate).flatMap { SettingsComparison.replayObstacle(candidate: $0, otherReplicas: replicas) }
     }
 
@@ -75,10 +85,4 @@ struct FactCollector {
     private var primaryServer: ServerFacts? { state.primary.flatMap { report(of: $0.node) }?.facts?.server }
 
     private func report(of name: NodeName) -> NodeReport? { observed.currentReport(of: name, at: now) }
-}
-
-extension OperationRecord {
-    var facts: ClusterFacts.Operation {
-        ClusterFacts.Operation(id: id, kind: kind.rawValue, phase: phase.rawValue, from: from, to: to, isAutomatic: isAutomatic)
-    }
 }

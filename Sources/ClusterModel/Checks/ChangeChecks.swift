@@ -94,9 +94,8 @@ package struct ChangeChecks: Sendable {
 
     package func reviewFence(_ review: inout ChangeReview, node: ClusterFacts.Node) {
         review.ask("node.has_data", !node.isWitness, or: "node \"\(node.name)\" is a witness and never writable")
-        guard let running = facts.operation, running.from == node.name || running.to == node.name else { return }
-        let mayEnd: Bool = running.isSettling || (running.kind == "failover" && running.phase == "pledge")
-        review.ask("no_operation_in_progress", mayEnd ? nil : operationInProgress)
+        guard let running = facts.operation, running.involves(node.name) else { return }
+        review.ask("no_operation_in_progress", running.allowsFence ? nil : operationInProgress)
     }
 
     package func reviewRestart(_ review: inout ChangeReview, node: ClusterFacts.Node) {

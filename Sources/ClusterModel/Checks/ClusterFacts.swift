@@ -43,6 +43,11 @@ package struct ClusterFacts: Sendable {
         var isSettling: Bool { phase == "settle" }
         /// An automatic failover that has appointed nobody yet: an operator who knows more may replace it.
         package var isWaitingForProof: Bool { kind == "failover" && isAutomatic && phase == "pledge" }
+
+        package func involves(_ node: NodeName) -> Bool { from == node || to == node }
+
+        /// Whether a node that this operation involves may be fenced in its present phase.
+        package var allowsFence: Bool { isSettling || (kind == "failover" && phase == "pledge") }
     }
 
     package enum PrimaryPhase: Sendable { case assigned, serving, ended }

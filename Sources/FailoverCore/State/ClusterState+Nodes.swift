@@ -23,10 +23,8 @@ extension ClusterState {
             throw Rejection("CS4", "node \"\(node)\" is not a registered data node with this member id")
         }
         guard record.standing != .fenced else { throw Rejection("CS4", "node \"\(node)\" is fenced") }
-        let isNamed = operation?.from == node || operation?.to == node
-        let mayEnd = operation?.phase == .settle || (operation?.phase == .pledge && operation?.kind == .failover)
-        guard !isNamed || mayEnd else {
-            throw Rejection("no_operation_in_progress", "operation \(operation?.id ?? "") is in progress")
+        if let running = operation?.facts, running.involves(node), !running.allowsFence {
+            throw Rejection("no_operation_in_progress", "operation \(running.id) is in progress")
         }
         nodes[node]?.standing = .fenced
         nodes[node]?.standingReason = reason

@@ -5,7 +5,6 @@ import FailoverCore
 struct SwitchoverPlanner: RequestPlanner {
     let observed: ClusterObservation
     let metadata: RequestMetadata
-    let view: ClusterView
 
     func switchover(to: NodeName?, maxLag: UInt64?, maxTransaction: Double?, review: inout ChangeReview) -> RequestDecision? {
         let checks = observed.changeChecks
@@ -32,9 +31,10 @@ struct SwitchoverPlanner: RequestPlanner {
     }
 
     private func readinessNotes(from primary: NodeName, to target: NodeName) -> [String] {
-        let current: ClusterView = view
-        let differences: [SettingsComparison.Difference] = current.nodes.filter { $0.name == target }.flatMap(current.settingsDifferences)
-        let obstacle: String? = current.nodes.first { $0.name == primary }?.readiness?.restartObstacle
+        guard let old = state.nodes[primary].map({ observed.readinessView(of: $0, at: observed.now) }) else { return [] }
+        let new: NodeView? = state.nodes[target].map { observed.readinessView(of: $0, at: observed.now) }
+        let differences: [SettingsComparison.Difference] = new.map { SettingsComparison.differences(of: $0, from: old) } ?? []
+        let obstacle: String? = old.readiness?.restartObstacle
         return differences.filter(\.changesBehavior).map { "note: \($0.text)" }
             + (obstacle.map { ["note: PostgreSQL on \(primary) will not start again: \($0)"] } ?? [])
     }

@@ -35,7 +35,8 @@ struct ClusterViewBuilder {
         v.vipOwner = addressOwner
         v.vipReason = addressReason
         let routing = routingView
-        v.nodes = state.sortedNodes.map { nodeView($0, routing, now) }
+        let collector = FactCollector(observed: observed, now: now)
+        v.nodes = state.sortedNodes.map { nodeView($0, assessment: collector.assessment(of: $0), routing, now) }
         v.primary = state.primary.map { primaryView($0, now) }
         v.paused = state.paused.map {
             PauseView(
@@ -143,12 +144,12 @@ struct ClusterViewBuilder {
         return s
     }
 
-    private func nodeView(_ node: NodeRecord, _ routing: RoutingView, _ now: ClockStamp) -> NodeView {
-        var v = NodeView(name: node.name, host: node.host, postgresPort: node.postgresPort, kind: node.kind)
+    private func nodeView(_ node: NodeRecord, assessment: NodeAssessment, _ routing: RoutingView, _ now: ClockStamp) -> NodeView {
+        var v: NodeView = observed.readinessView(of: node, at: now)
         v.standing = node.standing.rawValue
         v.standingReason = node.standingReason.isEmpty ? nil : node.standingReason
         if node.kind == .witness { v.role = .witness }
-        v.assessment = FactCollector(observed: observed, now: now).assessment(of: node)
+        v.assessment = assessment
         v.drained = node.drained
         v.fenceMethod = node.fence?.method?.rawValue
         if node.fileTags != nil || node.orderedTags != nil { v.tags = node.saidTags }
@@ -166,7 +167,6 @@ struct ClusterViewBuilder {
         let isFresh = now.since(timed.at) <= .seconds(2)
         v.state = isFresh ? report.agentState : "unreachable"
         v.version = report.version
-        v.readiness = isFresh ? report.facts?.readiness : nil
         v.postgresVersion = server?.versionNumber
         v.systemIdentifier = server?.systemIdentifier ?? report.facts?.control?.systemIdentifier
         v.timeline = server?.timeline ?? report.stopped?.end.timeline
@@ -189,7 +189,6 @@ struct ClusterViewBuilder {
         v.rotationReason = node.kind == .data ? routing.reasonOutOfRotation(node) : "witness"
         v.inRotation = isPrimary ? routing.table.primary?.node == node.name : v.rotationReason == nil
         if isPrimary { v.rotationReason = v.inRotation ? nil : "no lease is known" }
-        v.pendingRestartSettings = observed.pendingRestart(server, isPrimary: isPrimary)
         v.pendingRestart = !v.pendingRestartSettings.isEmpty
         v.isAdopted = report.guardStatus?.isAdopted == true
         v.watchdog = report.guardStatus?.watchdog
