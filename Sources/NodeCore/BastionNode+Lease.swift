@@ -85,13 +85,10 @@ extension BastionNode {
 
     mutating func goOnStopping() {
         guard shutdown.isStopping else { return }
-        var next: ShutdownCoordinator = shutdown
-        let request: HoldRequest? = next.advance(
+        let request: HoldRequest? = shutdown.advance(
             state: state, guardStatus: guardStatus, isLeader: raft.role == .leader,
             knowsEndOfWAL: reports[identity.name]?.report.stopped != nil, now: now, effects: &effects)
         if let request { askForHold(request) }
-        // This discards a grant that the node, as the leader, has just given to itself. The guard has its order all the same.
-        shutdown = next
     }
 
     mutating func takeHold(seconds: Double, id: UInt64, metadata m: RequestMetadata) {

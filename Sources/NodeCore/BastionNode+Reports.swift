@@ -13,6 +13,7 @@ extension BastionNode {
         var own = agent.report(agentContext, version: identity.version)
         own.isStopping = shutdown.isStopping
         own.fileTags = policy.settings.tags
+        own.programLevel = identity.programLevel
         own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
@@ -36,6 +37,7 @@ extension BastionNode {
         var own = NodeReport(node: identity.name, memberID: identity.memberID, version: identity.version)
         own.apiURL = identity.apiURL
         own.agentState = "running"
+        own.programLevel = identity.programLevel
         own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view

@@ -39,13 +39,11 @@ extension BastionNode {
         requests.record(request, id: id, metadata: m)
         let locked: BastionError? = RunPlanner.lockRefusal(of: request, metadata: m, state: state)
         if let objection = locked ?? PausePlanner.restoredRefusal(of: request, state: state) { return refuse(id, objection) }
-        if let decision = decide(request, id: id, metadata: m, peer: peer) { carryOut(decision, id: id, metadata: m) }
+        if let decision = decide(request, metadata: m, peer: peer) { carryOut(decision, id: id, metadata: m) }
     }
 
-    /// - Returns: nil if nothing is left to do.
-    private mutating func decide(_ request: ClusterRequest, id: UInt64, metadata m: RequestMetadata, peer: PeerIdentity?)
-        -> RequestDecision?
-    {
+    /// - Returns: nil for the requests that any node answers itself.
+    private mutating func decide(_ request: ClusterRequest, metadata m: RequestMetadata, peer: PeerIdentity?) -> RequestDecision? {
         switch request {
         case .addPeer(let name, let host, let port, let learnerOnly):
             return MembershipPlanner(observed: observed, metadata: m).add(
@@ -83,12 +81,17 @@ extension BastionNode {
             return SchedulePlanner(observed: observed, metadata: m).schedule(
                 action, at: at, zoneMinutes: zone, judge: node.judge, review: &review)
         case .cancelPlan(let plan): return SchedulePlanner(observed: observed, metadata: m).cancel(plan, review: &review)
-        case .drain, .undrain, .fence, .unfence, .restart, .releaseHold: changeNode(request, id, m)
-        case .cancelOperation(let operation): cancelOperation(operation, id, m)
-        case .cancelDirective(let directive): cancelDirective(directive, id, m)
-        case .snapshot, .takeHold: break
+        case .drain(let node, let timeout):
+            return NodePlanner(observed: observed, metadata: m).drain(node, timeout: timeout, review: &review)
+        case .undrain(let node): return NodePlanner(observed: observed, metadata: m).undrain(node, review: &review)
+        case .fence(let node): return NodePlanner(observed: observed, metadata: m).fence(node, review: &review)
+        case .unfence(let node): return NodePlanner(observed: observed, metadata: m).unfence(node, review: &review)
+        case .restart(let node): return NodePlanner(observed: observed, metadata: m).restart(node, review: &review)
+        case .releaseHold(let node): return NodePlanner(observed: observed, metadata: m).releaseHold(node, review: &review)
+        case .cancelOperation(let id): return CancellationPlanner(observed: observed, metadata: m).cancel(operation: id, review: &review)
+        case .cancelDirective(let id): return CancellationPlanner(observed: observed, metadata: m).cancel(directive: id, review: &review)
+        case .snapshot, .takeHold: return nil
         }
-        return nil
     }
 
     private mutating func carryOut(_ decision: RequestDecision, id: UInt64, metadata m: RequestMetadata) {
@@ -200,23 +203,5 @@ extension BastionNode {
         case .success(let reply): SchedulePlanner.Verdict(steps: reply.plan?.steps ?? [], target: reply.target)
         case .failure(let error): SchedulePlanner.Verdict(refusal: error)
         }
-    }
-
-    // MARK: For the orders to single nodes
-
-    var factCollector: FactCollector { observed.factCollector }
-    var changeChecks: ChangeChecks { observed.changeChecks }
-
-    func notFound(_ name: NodeName) -> BastionError { changeChecks.notFound(name) }
-    func isPrimaryNode(_ node: NodeName) -> Bool { observed.isPrimaryNode(node) }
-    func fresh(_ node: NodeName) -> NodeReport? { observed.fresh(node) }
-    func currentReport(of node: NodeName, at now: ClockStamp) -> NodeReport? { observed.currentReport(of: node, at: now) }
-
-    /// Whether nothing speaks against the change; if something does, the request is answered.
-    mutating func isGranted(_ review: ChangeReview, _ id: UInt64) -> Bool {
-        self.review = review
-        guard let refusal = review.refusal else { return true }
-        refuse(id, refusal)
-        return false
     }
 }

@@ -86,3 +86,12 @@ struct FactCollector {
 
     private func report(of name: NodeName) -> NodeReport? { observed.currentReport(of: name, at: now) }
 }
+
+extension ClusterState {
+    /// A restart, rewind or clone of this node's PostgreSQL that an operator ordered and that has not ended.
+    fileprivate func openJob(on node: NodeName) -> DirectiveRecord? {
+        directives.first {
+            $0.targetNode == node && $0.isOpen && ($0.type == .basebackup || $0.type == .rewind || $0.type == .restart)
+        }
+    }
+}

@@ -18,6 +18,8 @@ package struct NodeIdentity: Sendable, Hashable {
     package var version: String
     /// `http://HOST:PORT` of this node's API.
     package var apiURL: String?
+    /// RA20. The simulator lowers it to stand in for an older program.
+    package var programLevel: UInt32 = FeatureLevel.supported
     package init(
         name: NodeName, memberID: MemberID, daemon: DaemonIncarnation, host: String, raftPort: Int, postgresPort: Int,
         kind: NodeKind, tags: NodeTags = NodeTags(), clusterName: String, clusterID: ClusterID?, mayInitialise: Bool,

@@ -16,7 +16,7 @@ enum ClusterFounder {
             guard let id = identity.clusterID else { return nil }
             let lease: Int64 = settings.leaseMilliseconds ?? LeaseTimes.ofNewCluster.inMilliseconds
             return Step(
-                command: .initCluster(id: id, epoch: 1, name: identity.clusterName, leaseMilliseconds: lease, level: FeatureLevel.supported)
+                command: .initCluster(id: id, epoch: 1, name: identity.clusterName, leaseMilliseconds: lease, level: identity.programLevel)
             )
         }
         if let wanted = settings.standbyUpstream, mayFollow(state: state), state.standby?.upstream != wanted {

@@ -30,6 +30,16 @@ extension RequestPlanner {
 
     func notFound(_ name: NodeName) -> BastionError { observed.changeChecks.notFound(name) }
 
+    var actorAndReason: String { metadata.actor + (metadata.reason.map { ": \($0)" } ?? "") }
+
+    func alreadySo(_ summary: String) -> RequestDecision {
+        .reply(ClusterReply(alreadySo: true, summary: summary, leader: observed.identity.name))
+    }
+
+    func change(_ command: ClusterCommand, rules: [String], summary: String) -> RequestDecision {
+        .propose(command, rules: rules, reply: ClusterReply(summary: summary, leader: observed.identity.name))
+    }
+
     func start(_ record: OperationRecord, summary: String) -> RequestDecision {
         .propose(
             .startOperation(record), rules: ["D36"],
