@@ -33,11 +33,11 @@ struct ReadinessTests {
     }
 
     @Test func `only a size that is larger than another replica's stops replay`() throws {
-        let others = [try #require(NodeName("node3")): ["max_connections": 100, "max_replication_slots": 10]]
+        let others = [try #require(NodeName("node3")): ["max_connections": 100, "max_replication_slots": 10, "wal_level": 1]]
         #expect(
             SettingsComparison.replayObstacle(candidate: ["max_connections": 300], otherReplicas: others)
                 == "its max_connections is 300 but only 100 on node3, where replay would stop until a restart")
-        let harmless = ["max_connections": 90, "max_replication_slots": 20]
+        let harmless = ["max_connections": 90, "max_replication_slots": 20, "wal_level": 2]
         #expect(SettingsComparison.replayObstacle(candidate: harmless, otherReplicas: others) == nil)
     }
 }

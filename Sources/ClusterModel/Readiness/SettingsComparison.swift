@@ -43,9 +43,8 @@ package enum SettingsComparison {
 
     /// Why promoting `candidate` would stop replay on another replica, which needs these settings at least as large as its primary's.
     package static func replayObstacle(candidate: [String: Int], otherReplicas: [NodeName: [String: Int]]) -> String? {
-        let names: [String] = [
-            "max_connections", "max_prepared_transactions", "max_locks_per_transaction", "max_wal_senders", "max_worker_processes",
-        ]
+        // A replica replays WAL of any `wal_level`.
+        let names: [String] = PostgresParameterRules.replicaMinimum.subtracting([PostgresParameterRules.walLevel]).sorted()
         for (node, values) in otherReplicas.sorted(by: { $0.key < $1.key }) {
             for name in names {
                 guard let own = candidate[name], let theirs = values[name], theirs < own else { continue }
