@@ -80,6 +80,67 @@ struct ReadinessCheckTests {
         }
     }
 
+    @Test func `a key, a certificate and a tablespace that a start would refuse are found`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let input = nodes[0].input
+                let data = input.dataDirectory
+                func problems(_ values: [String: String] = ["ssl": "on"]) -> [Readiness.Problem] {
+                    StartRequirements(input: input, nextValues: values, libraryDirectory: "/absent").problems
+                }
+                try DurableFiles.makeDirectory(data, mode: 0o700)
+                try DurableFiles.makeDirectory(data + "/pg_tblspc")
+                #expect(problems([:]).isEmpty)
+                #expect(
+                    problems().map(\.message) == [
+                        "ssl_cert_file \(data)/server.crt is missing or not readable",
+                        "ssl_key_file \(data)/server.key is missing or not readable",
+                    ])
+
+                for name in ["server.crt", "server.key"] { try "pem".write(toFile: data + "/" + name, atomically: false, encoding: .utf8) }
+                chmod(data + "/server.key", 0o640)
+                #expect(problems().map { $0.message.contains("must have permissions 0600") && !$0.blocksPromotion } == [true])
+                chmod(data + "/server.key", 0o600)
+                #expect(problems().isEmpty)
+                #expect(problems(["ssl": "on", "ssl_ca_file": "ca.crt"]).map { $0.message.hasPrefix("ssl_ca_file") } == [true])
+
+                let volume = data + "/volume"
+                #expect(symlink(volume, data + "/pg_tblspc/16400") == 0)
+                #expect(problems().map { $0.message.hasSuffix("16400 is not writable: No such file or directory") } == [true])
+                #expect(mkdir(volume, 0o500) == 0)
+                #expect(problems().map { $0.message.hasSuffix("Permission denied") && $0.blocksRestart && $0.blocksPromotion } == [true])
+                chmod(volume, 0o700)
+                #expect(problems().isEmpty)
+            }
+        }
+    }
+
+    @Test func `the health check sees a reload, also after its session was ended`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                let file = node.input.dataDirectory + "/postgresql.auto.conf"
+                #expect(await node.adapter.facts().server?.pendingRestartSettings == [])
+                try Self.append("shared_buffers = 63MB", to: file)
+                #expect(node.server.query("SELECT pg_reload_conf()") == "t")
+                #expect(await Eventually.holds { await node.adapter.facts().server?.pendingRestartSettings == ["shared_buffers"] })
+
+                let end = "SELECT bool_or(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE query LIKE 'EXECUTE pgbastion%'"
+                #expect(node.server.query(end) == "t")
+                try Self.append("max_files_per_process = 999", to: file)
+                #expect(node.server.query("SELECT pg_reload_conf()") == "t")
+                let both = ["max_files_per_process", "shared_buffers"]
+                #expect(await Eventually.holds { await node.adapter.facts().server?.pendingRestartSettings == both })
+            }
+        }
+    }
+
+    @Test func `a word that PostgreSQL quotes from the access rules is cut off`() {
+        let text: Substring = "authentication option not in name=value format: hunter2"
+        #expect(ServerMessage.withoutQuotedWord(text: text) == "authentication option not in name=value format")
+    }
+
     @Test func `the log's reason for a refused start names the wrong line, but no word of it`() {
         let unknown = """
             [1] LOG:  unrecognized configuration parameter "work_mme" in file "/d/postgresql.conf" line 1

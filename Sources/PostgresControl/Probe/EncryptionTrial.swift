@@ -9,13 +9,12 @@ final class EncryptionTrial: Sendable {
     private static let laterInterval = Duration.seconds(60)
     private let input: PostgresSettingsInput
     private let state = Mutex(State())
+    private let check: BackgroundCheck = BackgroundCheck()
 
     private struct State {
         /// The start of the server that it worked with.
         var provenStart: String?
         var problem: String?
-        var triedAt: ContinuousClock.Instant?
-        var isRunning = false
     }
 
     init(_ input: PostgresSettingsInput) { self.input = input }
@@ -27,23 +26,15 @@ final class EncryptionTrial: Sendable {
             return
         }
         let start = server.postmasterStartedAt ?? ""
-        let (isProven, problem, isDue) = state.withLock { state in
-            let isProven = state.provenStart == start
-            let interval = isProven ? EncryptionTrial.laterInterval : EncryptionTrial.interval
-            let isDue = !state.isRunning && state.triedAt.map { ContinuousClock.now - $0 >= interval } ?? true
-            if isDue { state.isRunning = true }
-            return (isProven, state.problem, isDue)
-        }
+        let (isProven, problem): (Bool, String?) = state.withLock { ($0.provenStart == start, $0.problem) }
         facts.server?.encryption?.isProven = isProven
         facts.server?.encryption?.problem = isProven ? nil : problem
-        if isDue { Task { await self.attempt(start) } }
+        check.startIfDue(interval: isProven ? EncryptionTrial.laterInterval : EncryptionTrial.interval) { await self.attempt(start) }
     }
 
     private func attempt(_ start: String) async {
         let outcome = await connect()
         state.withLock { state in
-            state.isRunning = false
-            state.triedAt = .now
             // A server that is too busy to answer has not lost its TLS.
             if case .unclear = outcome, state.provenStart == start { return }
             state.provenStart = outcome == .worked ? start : nil

@@ -14,6 +14,7 @@ actor ReadinessInspector {
     private var result: Readiness = Readiness()
     private var last: (at: ContinuousClock.Instant, start: String?, isSettled: Bool)?
     private var stamps: [String: FileStamp?] = [:]
+    private var settings: (generation: String, value: ReadinessQuery.Settings)?
     /// PostgreSQL's verdict on the values that a reload could not apply; no error means that they only need a restart.
     private var verdict: (values: [String], error: String?) = ([], nil)
     /// The size of PostgreSQL's log when replication last worked.
@@ -31,6 +32,7 @@ actor ReadinessInspector {
     /// - Parameter server: nil when it does not answer.
     func inspect(server: ServerFacts?) async -> Readiness {
         let haveFilesChanged: Bool = stamps.contains { FileStamp($0.key) != $0.value }
+        if haveFilesChanged { settings = nil }
         guard let server else {
             // What keeps it from starting is still so, until somebody edits the files.
             result = Readiness(problems: haveFilesChanged ? [] : result.problems.filter(\.blocksRestart))
@@ -46,37 +48,51 @@ actor ReadinessInspector {
                 return $0.start != server.postmasterStartedAt || ContinuousClock.now - $0.at >= interval
             } ?? true
         guard isDue || haveFilesChanged else { return result }
-        await check()
+        // The health check does not count its own session.
+        await check(usedConnections: server.connections + 1)
         // A reload usually follows an edit, and changes the running values.
         last = (.now, server.postmasterStartedAt, result.problems.isEmpty && !haveFilesChanged)
         return result
     }
 
-    private func check() async {
+    private func check(usedConnections: Int) async {
         guard let version = DataDirectory.version(input.dataDirectory) else { return }
         // Taken first, so that an edit during the check causes another one.
         stamps = Dictionary(uniqueKeysWithValues: stamps.keys.map { ($0, FileStamp($0)) })
-        let tables: [SQLTable]
+        let found: (answer: ReadinessQuery.Answer, settings: ReadinessQuery.Settings)?
         do {
-            let query: ReadinessQuery = ReadinessQuery(version: version, replicationUser: input.replicationUser)
-            tables = try await session.run(query.batch, within: input.healthTimeout)
+            found = try await ask(version: version, usedConnections: usedConnections)
         } catch {
             await session.close()
             if let problem = ReadinessInspector.problem(of: error) { result.problems = [problem] }
             return
         }
         await session.close()
-        guard let answer = ReadinessQuery.read(tables: tables, replicationUser: input.replicationUser) else { return }
+        guard let (answer, running) = found else { return }
         for file in answer.files where stamps[file] == nil { stamps.updateValue(FileStamp(file), forKey: file) }
         let files: StartRequirements = StartRequirements(
-            input: input, nextValues: answer.nextValues, libraryDirectory: answer.libraryDirectory)
+            input: input, nextValues: answer.nextValues, libraryDirectory: running.libraryDirectory)
         let invalid: [Readiness.Problem] = await invalidValue(in: answer).map { [$0] } ?? []
         result.problems = (answer.problems + invalid + files.problems).prefix(10).map { (problem: Readiness.Problem) -> Readiness.Problem in
             var short: Readiness.Problem = problem
             short.message = String(problem.message.prefix(400)).trimmedLine
             return short
         }
-        result.settings = answer.settings ?? result.settings
+        if answer.areFilesValid { result.settings = running.values }
+    }
+
+    /// The settings are a third of the cost, so they are read again only when they may have changed.
+    private func ask(
+        version: PostgresVersion, usedConnections: Int
+    ) async throws(SQLFailure) -> (answer: ReadinessQuery.Answer, settings: ReadinessQuery.Settings)? {
+        let query: ReadinessQuery = ReadinessQuery(version: version, replicationUser: input.replicationUser)
+        let tables: [SQLTable] = try await session.run(query.batch, within: input.healthTimeout)
+        guard let answer = ReadinessQuery.read(tables: tables, usedConnections: usedConnections) else { return nil }
+        if let known = settings, known.generation == answer.settingsGeneration { return (answer, known.value) }
+        let settingsTables: [SQLTable] = try await session.run(ReadinessQuery.settingsBatch, within: input.healthTimeout)
+        guard let fresh = ReadinessQuery.readSettings(tables: settingsTables) else { return nil }
+        settings = answer.areFilesValid ? (answer.settingsGeneration, fresh) : nil
+        return (answer, fresh)
     }
 
     /// A server that is slow, starting or stopping says nothing about its readiness.

@@ -12,17 +12,37 @@ struct ReadinessQuery: Sendable {
 
     struct Answer: Sendable {
         var problems: [Readiness.Problem] = []
-        /// nil while the files cannot be parsed, because some values are read from them.
-        var settings: [String: String]?
+        /// Changes with the running settings: at a start, a reload, `ALTER DATABASE SET` and `ALTER ROLE SET`.
+        var settingsGeneration: String = ""
+        var areFilesValid: Bool = true
         /// What the configuration files say of `fileSettings`.
         var nextValues: [String: String] = [:]
         /// Values that a reload could not apply: they are invalid, or only need a restart.
         var unappliedValues: [String] = []
         var configFile: String = ""
-        var libraryDirectory: String = ""
         /// The configuration files, those of access rules included.
         var files: Set<String> = []
     }
+
+    /// The answer to `settingsBatch`.
+    struct Settings: Sendable {
+        var libraryDirectory: String
+        /// Incomplete while the files cannot be parsed, because some values are read from them.
+        var values: [String: String]
+    }
+
+    /// Settings that our own session overrides (source `client`) are taken from the files.
+    static let settingsBatch: String = """
+        SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR';
+        WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting FROM pg_file_settings WHERE applied),
+          chosen AS (SELECT s.name, s.vartype, s.boot_val,
+              CASE WHEN s.source = 'client' THEN f.setting ELSE s.setting END AS raw,
+              CASE WHEN s.source = 'client' THEN f.setting ELSE current_setting(s.name) END AS shown
+            FROM pg_settings s LEFT JOIN files f ON f.name = lower(s.name)
+            WHERE s.source IN ('configuration file', 'command line', 'client'))
+        SELECT name, CASE WHEN vartype = 'string' AND name ~ '\(secretPattern)' THEN 'set' ELSE left(shown, 200) END
+        FROM chosen WHERE raw <> coalesce(boot_val, '') AND raw <> '(disabled)'
+        """
 
     let batch: String
 
@@ -31,54 +51,48 @@ struct ReadinessQuery: Sendable {
         let ident: String =
             version.hasIdentView
             ? "UNION ALL SELECT 'ident', line_number, error FROM pg_ident_file_mappings WHERE error IS NOT NULL" : ""
-        // A rule that has both a type and an error, such as `hostssl` without TLS, only cannot match. Settings that our own session
-        // overrides (source `client`) are taken from the files.
+        // A rule that has both a type and an error, such as `hostssl` without TLS, only cannot match.
         batch = """
             SELECT current_setting('config_file'), current_setting('hba_file'), current_setting('ident_file'),
-              (SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'),
-              (SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend'),
+              concat(pg_postmaster_start_time(), pg_conf_load_time(), ARRAY(SELECT xmin FROM pg_db_role_setting)),
               current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-                - coalesce(current_setting('reserved_connections', true)::int, 0),
-              (SELECT CASE WHEN NOT rolcanlogin THEN 'may not log in' WHEN NOT (rolreplication OR rolsuper) THEN 'lacks REPLICATION'
-                WHEN rolvaliduntil < now() THEN 'has an expired password' END
-                FROM pg_roles WHERE rolname = \(ServerWorker.literal(replicationUser)));
+                - coalesce(current_setting('reserved_connections', true)::int, 0);
             SELECT sourcefile, sourceline, lower(name), CASE WHEN error IS NOT NULL OR lower(name) IN (\(names)) THEN setting END, error
             FROM pg_file_settings ORDER BY seqno;
             SELECT 'hba', line_number, error FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL \(ident);
-            WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting FROM pg_file_settings WHERE applied),
-              chosen AS (SELECT s.name, s.vartype, s.boot_val,
-                  CASE WHEN s.source = 'client' THEN f.setting ELSE s.setting END AS raw,
-                  CASE WHEN s.source = 'client' THEN f.setting ELSE current_setting(s.name) END AS shown
-                FROM pg_settings s LEFT JOIN files f ON f.name = lower(s.name)
-                WHERE s.source IN ('configuration file', 'command line', 'client'))
-            SELECT name, CASE WHEN vartype = 'string' AND name ~ '\(ReadinessQuery.secretPattern)' THEN 'set' ELSE left(shown, 200) END
-            FROM chosen WHERE raw <> coalesce(boot_val, '') AND raw <> '(disabled)'
+            \(ServiceRights.replicationQuestion(replicationUser: replicationUser))
             """
     }
 
-    /// nil when the tables are not those of `batch`.
-    static func read(tables: [SQLTable], replicationUser: String) -> Answer? {
-        guard tables.count == 4, let row = tables[0].rows.first?.map({ $0 ?? "" }), row.count == 7 else { return nil }
-        var answer: Answer = Answer(configFile: row[0], libraryDirectory: row[3], files: [row[0], row[1], row[2]])
-        for entry in tables[1].rows where entry.count == 5 { read(fileSetting: entry, into: &answer) }
-        if answer.problems.isEmpty {
-            answer.settings = tables[3].rows.reduce(into: [:]) { (settings: inout [String: String], row: [String?]) in
-                if row.count == 2, let name = row[0], SettingsComparison.isCompared(name: name) { settings[name] = row[1] }
-            }
+    /// nil when the tables are not those of `settingsBatch`.
+    static func readSettings(tables: [SQLTable]) -> Settings? {
+        guard tables.count == 2, let directory = tables[0].value else { return nil }
+        let values: [String: String] = tables[1].rows.reduce(into: [:]) { (settings: inout [String: String], row: [String?]) in
+            if row.count == 2, let name = row[0], SettingsComparison.isCompared(name: name) { settings[name] = row[1] }
         }
+        return Settings(libraryDirectory: directory, values: values)
+    }
+
+    /// nil when the tables are not those of `batch`.
+    ///
+    /// - Parameter usedConnections: Client sessions other than that of this check.
+    static func read(tables: [SQLTable], usedConnections: Int) -> Answer? {
+        guard tables.count == 4, let row = tables[0].rows.first?.map({ $0 ?? "" }), row.count == 5 else { return nil }
+        var answer: Answer = Answer(settingsGeneration: row[3], configFile: row[0], files: [row[0], row[1], row[2]])
+        for entry in tables[1].rows where entry.count == 5 { read(fileSetting: entry, into: &answer) }
+        answer.areFilesValid = answer.problems.isEmpty
         for rule in tables[2].rows where rule.count == 3 {
             let isHBA: Bool = rule[0] == "hba"
-            // The rest of this message would repeat a word of the line, which may be an LDAP or RADIUS secret.
-            let error: String = (rule[2] ?? "").replacing(/(name=value format).*/) { $0.output.1 }
+            let error: Substring = ServerMessage.withoutQuotedWord(text: (rule[2] ?? "")[...])
             let message: String = "\(row[isHBA ? 1 : 2]), line \(rule[1] ?? "?"): \(error)"
             answer.problems.append(Readiness.Problem(message: message, blocksRestart: isHBA, blocksPromotion: isHBA))
         }
-        if let used = Int(row[4]), let limit = Int(row[5]), used >= limit {
+        if let limit = Int(row[4]), usedConnections >= limit {
             let message: String = "new clients are refused: all \(limit) connection slots for ordinary roles are in use"
             answer.problems.append(Readiness.Problem(message: message, blocksRestart: false, blocksPromotion: false))
         }
-        if !row[6].isEmpty {
-            let message: String = "replicas cannot connect: role \"\(replicationUser)\" \(row[6])"
+        if let missingRight = tables[3].value {
+            let message: String = "replicas cannot connect: \(missingRight)"
             answer.problems.append(Readiness.Problem(message: message, blocksRestart: false, blocksPromotion: true))
         }
         return answer

@@ -2,47 +2,68 @@ import ClusterModel
 
 /// The statement batch behind `ServerFacts`, and how its tables are read.
 struct FactsQuery: Sendable {
+    /// Parsing and planning these statements costs several times as much as running them.
+    let preparation: String
+    /// Four tables.
     let batch: String
+    /// `batch` and a fifth table, which is expensive and changes only with `settingsGeneration`.
+    let batchWithSettings: String
 
-    /// A file that differs from the command line counts as pending for PostgreSQL, although a restart would not take it.
     init(version: PostgresVersion, replicationUser: String, certificate: String) {
-        let clients = "FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()"
         let baseBackup =
             version.hasBaseBackupProgress
             ? "EXISTS (SELECT FROM pg_stat_progress_basebackup)" : "false"
-        batch = """
-            SELECT current_setting('server_version_num'), s.system_identifier, r.rec,
+        preparation = """
+            PREPARE pgbastion_server AS SELECT current_setting('server_version_num'), pg_backend_pid(), r.rec,
               CASE WHEN NOT r.rec THEN pg_current_wal_flush_lsn() END,
               CASE WHEN NOT r.rec THEN pg_walfile_name(pg_current_wal_insert_lsn()) END,
               CASE WHEN r.rec THEN pg_last_wal_receive_lsn() END,
               CASE WHEN r.rec THEN pg_last_wal_replay_lsn() END,
               CASE WHEN r.rec THEN pg_is_wal_replay_paused() END,
               current_setting('synchronous_standby_names'), current_setting('primary_conninfo'),
-              current_setting('wal_log_hints'), (SELECT count(*) \(clients)),
-              (SELECT max(extract(epoch FROM clock_timestamp() - xact_start)) \(clients)),
-              \(baseBackup), (SELECT string_agg(name, ',' ORDER BY name) FROM pg_settings
-                WHERE pending_restart AND source <> 'command line'),
-              pg_postmaster_start_time(), c.checkpoint_lsn, c.redo_lsn, c.timeline_id,
-              y.min_recovery_end_lsn, y.min_recovery_end_timeline, i.data_page_checksum_version,
-              i.bytes_per_wal_segment, \(FactsQuery.commandLineValues), \(FactsQuery.foreignValues),
-              current_setting('ssl'), current_setting('ssl_cert_file') = \(ServerWorker.literal(certificate)),
-              pg_conf_load_time(), pg_snapshot_xmax(pg_current_snapshot()), current_setting('recovery_min_apply_delay')
-            FROM pg_control_system() s, pg_control_checkpoint() c, pg_control_recovery() y, pg_control_init() i,
-              (SELECT pg_is_in_recovery() AS rec) r;
+              current_setting('wal_log_hints'), a.clients, extract(epoch FROM clock_timestamp() - a.oldest),
+              \(baseBackup), pg_conf_load_time(), pg_postmaster_start_time(), c.checkpoint_lsn, c.redo_lsn, c.timeline_id,
+              y.min_recovery_end_lsn, y.min_recovery_end_timeline,
+              pg_snapshot_xmax(pg_current_snapshot()), current_setting('recovery_min_apply_delay')
+            FROM pg_control_checkpoint() c, pg_control_recovery() y, (SELECT pg_is_in_recovery() AS rec) r,
+              (SELECT count(*) AS clients, min(xact_start) AS oldest FROM pg_stat_activity
+                WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()) a;
+            PREPARE pgbastion_receiver AS
             SELECT status, sender_host, sender_port, \(version.receiverFlushColumn), received_tli, latest_end_lsn
             FROM pg_stat_wal_receiver;
+            PREPARE pgbastion_replicas AS
             SELECT application_name, client_addr, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
               extract(epoch FROM replay_lag),
               CASE WHEN usename = \(ServerWorker.literal(replicationUser)) AND client_addr IS NOT NULL
                 THEN (SELECT ssl FROM pg_stat_ssl s WHERE s.pid = r.pid) END
             FROM pg_stat_replication r ORDER BY application_name, pid;
-            SELECT slot_name, slot_type = 'physical', active, restart_lsn, wal_status,
+            PREPARE pgbastion_slots AS SELECT slot_name, slot_type = 'physical', active, restart_lsn, wal_status,
               CASE WHEN pg_is_in_recovery() THEN pg_wal_lsn_diff(pg_last_wal_replay_lsn(), restart_lsn)
                 ELSE pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn) END,
               database, plugin, temporary\(version.syncsSlots ? ", failover" : "")
             FROM pg_replication_slots ORDER BY slot_name
             """
+        let executions: String = "EXECUTE pgbastion_server; EXECUTE pgbastion_receiver; EXECUTE pgbastion_replicas; EXECUTE pgbastion_slots"
+        batch = executions
+        // A file that differs from the command line counts as pending for PostgreSQL, although a restart would not take it.
+        batchWithSettings = """
+            \(executions);
+            SELECT s.system_identifier, i.data_page_checksum_version, i.bytes_per_wal_segment, p.pending, p.foreign_values,
+              \(FactsQuery.commandLineValues), current_setting('ssl'),
+              current_setting('ssl_cert_file') = \(ServerWorker.literal(certificate))
+            FROM pg_control_system() s, pg_control_init() i,
+              (SELECT string_agg(name, ',' ORDER BY name) FILTER (WHERE pending_restart) AS pending,
+                \(FactsQuery.foreignValues) AS foreign_values FROM pg_settings WHERE source <> 'command line') p
+            """
     }
+
+    /// The session, its last reload and the server's start. A session reloads only between two batches.
+    static func settingsGeneration(of tables: [SQLTable]) -> [String?]? {
+        guard let row = tables.first?.rows.first, row.count == serverColumns else { return nil }
+        return [row[1], row[14], row[15]]
+    }
+
+    private static let serverColumns: Int = 23
 
     /// What the batch says of the server and of its control file. Timeline of a replica and history come from files.
     struct Answer: Sendable {
@@ -55,11 +76,14 @@ struct FactsQuery: Sendable {
         var filesReadAt: String
     }
 
+    /// - Parameter tables: Those of `batchWithSettings`.
     func read(_ tables: [SQLTable]) throws(SQLFailure) -> Answer {
-        guard tables.count == 4, let row = tables[0].rows.first, row.count == 30 else { throw FactsQuery.unreadable }
+        guard tables.count == 5, let row = tables[0].rows.first, row.count == FactsQuery.serverColumns,
+            let settings = tables[4].rows.first?.map({ $0 ?? "" }), settings.count == 8
+        else { throw FactsQuery.unreadable }
         func text(_ column: Int) -> String { row[column] ?? "" }
-        guard let number = Int(text(0)), let system = UInt64(text(1)), let timeline = UInt32(text(18)),
-            let checkpoint = LSN(text(16)), let redo = LSN(text(17)), let bytes = UInt64(text(22))
+        guard let number = Int(text(0)), let system = UInt64(settings[0]), let timeline = UInt32(text(18)),
+            let checkpoint = LSN(text(16)), let redo = LSN(text(17)), let bytes = UInt64(settings[2])
         else { throw FactsQuery.unreadable }
         let inRecovery = text(2) == "t"
         let current = row[4].flatMap { UInt32($0.prefix(8), radix: 16) } ?? timeline
@@ -75,16 +99,16 @@ struct FactsQuery: Sendable {
         server.connections = Int(text(11)) ?? 0
         server.longestTransactionSeconds = row[12].flatMap { Double($0) }
         server.isBaseBackupRunning = text(13) == "t"
-        let pending = text(14).split(separator: ",").map(String.init)
+        let pending = settings[3].split(separator: ",").map(String.init)
         server.pendingRestart = !pending.isEmpty
         server.pendingRestartSettings = pending
-        server.commandLineValues = FactsQuery.readCommandLine(text(23))
-        let foreign = FactsQuery.readForeign(text(24))
+        server.commandLineValues = FactsQuery.readCommandLine(settings[5])
+        let foreign = FactsQuery.readForeign(settings[4])
         server.postmasterStartedAt = row[15]
-        server.transactions = row[28].flatMap { UInt64($0) }
-        server.applyDelay = text(29) == "0" ? nil : row[29]
-        var encryption = EncryptionFacts(isOn: text(25) == "on")
-        encryption.isForMembers = encryption.isOn && text(26) == "t" ? true : nil
+        server.transactions = row[21].flatMap { UInt64($0) }
+        server.applyDelay = text(22) == "0" ? nil : row[22]
+        var encryption = EncryptionFacts(isOn: settings[6] == "on")
+        encryption.isForMembers = encryption.isOn && settings[7] == "t" ? true : nil
         server.encryption = encryption
         server.receiver = tables[1].rows.first.map(FactsQuery.receiver)
         server.replicas = tables[2].rows.map(FactsQuery.replica)
@@ -93,9 +117,9 @@ struct FactsQuery: Sendable {
             systemIdentifier: system, state: inRecovery ? .inArchiveRecovery : .inProduction,
             timeline: TimelineID(timeline), checkpointLSN: checkpoint, redoLSN: redo,
             minimumRecoveryLSN: row[19].flatMap { LSN($0) } ?? .zero,
-            minimumRecoveryTimeline: TimelineID(UInt32(text(20)) ?? 0), hasChecksums: (Int(text(21)) ?? 0) != 0,
+            minimumRecoveryTimeline: TimelineID(UInt32(text(20)) ?? 0), hasChecksums: (Int(settings[1]) ?? 0) != 0,
             logHints: text(10) == "on")
-        return Answer(server: server, control: control, segmentBytes: bytes, foreign: foreign, filesReadAt: text(27))
+        return Answer(server: server, control: control, segmentBytes: bytes, foreign: foreign, filesReadAt: text(14))
     }
 
     /// One text with all of them, in the order of `PostgresParameterRules.commandLine`.
@@ -105,10 +129,7 @@ struct FactsQuery: Sendable {
     /// Empty for a server that was started with our command line.
     private static let foreignValues: String = {
         let names = PostmasterCommand.comparedNames.map { "'\($0)'" }.joined(separator: ", ")
-        return """
-            (SELECT string_agg(name || '=' || setting, '|') FROM pg_settings
-              WHERE source <> 'command line' AND name IN (\(names)))
-            """
+        return "string_agg(name || '=' || setting, '|') FILTER (WHERE name IN (\(names)))"
     }()
 
     private static func readForeign(_ text: String) -> [String: String] {

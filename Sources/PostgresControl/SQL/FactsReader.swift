@@ -19,6 +19,7 @@ actor FactsReader {
     private var query: (version: PostgresVersion, query: FactsQuery)?
     /// What the server said last, and what it means: an idle server says the same each time.
     private var understood: (tables: [SQLTable], answer: FactsQuery.Answer)?
+    private var settings: (generation: [String?], table: SQLTable)?
     private var identity: (stamp: FileStamp, value: DataIdentity)?
     private var adopted: (stamp: FileStamp, value: AdoptedConfiguration?)?
 
@@ -147,16 +148,30 @@ actor FactsReader {
     private func ask(_ query: FactsQuery) async throws(SQLFailure) -> FactsQuery.Answer {
         let tables: [SQLTable]
         do {
-            tables = try await session.run(query.batch, within: input.healthTimeout)
+            tables = try await fetch(query: query)
         } catch {
             // 55000: recovery ended between two functions of the batch; asked again it is consistent.
             guard error.state == "55000" else { throw error }
-            tables = try await session.run(query.batch, within: input.healthTimeout)
+            tables = try await fetch(query: query)
         }
         if let understood, understood.tables == tables { return understood.answer }
         let answer = try query.read(tables)
         understood = (tables, answer)
         return answer
+    }
+
+    /// The tables of `batchWithSettings`; the last one is read again only after a reload or a new connection.
+    private func fetch(query: FactsQuery) async throws(SQLFailure) -> [SQLTable] {
+        let deadline: Deadline = .after(input.healthTimeout)
+        if let known = settings {
+            let tables: [SQLTable] = try await session.run(query.batch, preparation: query.preparation, within: input.healthTimeout)
+            if FactsQuery.settingsGeneration(of: tables) == known.generation { return tables + [known.table] }
+            settings = nil
+        }
+        let remaining: Duration = .milliseconds(Int64(deadline.remainingMilliseconds))
+        let tables: [SQLTable] = try await session.run(query.batchWithSettings, preparation: query.preparation, within: remaining)
+        if let generation = FactsQuery.settingsGeneration(of: tables), let table = tables.last { settings = (generation, table) }
+        return tables
     }
 
     private func query(for version: PostgresVersion) -> FactsQuery {

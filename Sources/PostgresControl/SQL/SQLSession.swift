@@ -12,6 +12,8 @@ actor SQLSession {
     private let databaseChoice: DatabaseChoice
     private var connection: OpaquePointer?
     private var isInTemplate: Bool = false
+    /// The `PREPARE` statements that the present connection has run.
+    private var preparation: String?
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -32,16 +34,18 @@ actor SQLSession {
     }
 
     /// Runs one batch of statements in one round trip; one table per statement.
-    func run(_ batch: String, within timeout: Duration) throws(SQLFailure) -> [SQLTable] {
+    ///
+    /// - Parameter preparation: The `PREPARE` statements that the batch depends on; they run once for each connection.
+    func run(_ batch: String, preparation: String? = nil, within timeout: Duration) throws(SQLFailure) -> [SQLTable] {
         let deadline = Deadline.after(timeout)
         let wasOpen = connection != nil
         defer { if isInTemplate { close() } }
         do {
-            return try attempt(batch, deadline)
+            return try attempt(batch, preparation: preparation, deadline: deadline)
         } catch {
             // An old connection may have died with a former server; a fresh one decides.
             guard wasOpen, error.kind == .notConnected else { throw error }
-            return try attempt(batch, deadline)
+            return try attempt(batch, preparation: preparation, deadline: deadline)
         }
     }
 
@@ -76,12 +80,20 @@ actor SQLSession {
         guard let open = connection else { return }
         PQfinish(open)
         connection = nil
+        preparation = nil
     }
 
     // MARK: - Connection
 
-    private func attempt(_ batch: String, _ deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
-        try execute(batch, on: try opened(deadline), deadline: deadline)
+    private func attempt(_ batch: String, preparation wanted: String?, deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
+        let open: OpaquePointer = try opened(deadline)
+        if let wanted, wanted != preparation {
+            preparation = nil
+            // A failed preparation leaves its earlier statements behind.
+            _ = try execute("DEALLOCATE ALL; " + wanted, on: open, deadline: deadline)
+            preparation = wanted
+        }
+        return try execute(batch, on: open, deadline: deadline)
     }
 
     private func execute(_ batch: String, on open: OpaquePointer, deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
