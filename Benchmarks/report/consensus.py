@@ -15,6 +15,7 @@ from records import records
 from step import Step
 
 TITLE = "Consensus"
+NEEDS_STEP = True
 SECONDS = 900
 METHOD = """A change is a small record that is written under its own id through the API of the leader, again and again; beside it
 etcd {etcd} puts 100 bytes under a key. The clients wait for each answer before they ask again. A flush is the `fdatasync` of 4 KiB

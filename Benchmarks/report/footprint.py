@@ -11,10 +11,11 @@ from pgbastion import Pgbastion
 from processes import Failure, processor_seconds, proportional_memory, together
 
 TITLE = "Footprint"
-SECONDS = 600
-METHOD = """Three nodes of each product, idle in the same {seconds} s, without their PostgreSQL servers: pgbastion's daemons and guards;
-Patroni, etcd and HAProxy; pg_auto_failover with its monitor. Memory is the proportional share of a node (PSS). Programs are timed as whole
-processes, in turn. `status` stands for what each product has for it: `patronictl list`, `pg_autoctl show state`."""
+SECONDS = 1200
+METHOD = """Three nodes of each product, idle in the same {seconds} s of each round: pgbastion's daemons and guards; Patroni, etcd and
+HAProxy; pg_auto_failover with its monitor. Processor time includes all processes of the PostgreSQL servers, where the checks run.
+Memory is the proportional share of a node (PSS), without its server. Programs are timed as whole processes, in turn.
+`status` stands for what each product has for it: `patronictl list`, `pg_autoctl show state`."""
 
 
 def measure(context):
@@ -24,16 +25,17 @@ def measure(context):
         lambda: AutoFailover(context.folder / "autofailover"))
     context.say("idle")
     time.sleep(5 if context.is_quick else 15)
-    processes = {product.name: [one for number in product.numbers for one in product.managers(number)] for product in products}
-    processes["pg_auto_failover"] += products[2].monitors()
+    # Some checks run once a minute: a shorter round could miss them.
     seconds = 10 if context.is_quick else 60
-    used = {product.name: [] for product in products}
+    used, in_servers = ({product.name: [] for product in products} for _ in range(2))
     for _ in range(context.rounds):
-        before = {name: processor_seconds(some) for name, some in processes.items()}
-        time.sleep(seconds / context.rounds)
-        for name, some in processes.items():
-            used[name].append((processor_seconds(some) - before[name]) * 60 * context.rounds / seconds)
-    memory = {name: proportional_memory(some) / 3 for name, some in processes.items()}
+        before = [spent(product) for product in products]
+        time.sleep(seconds)
+        for product, then in zip(products, before):
+            own, servers = ((now - earlier) * 60 / seconds for now, earlier in zip(spent(product), then))
+            used[product.name].append(own + servers)
+            in_servers[product.name].append(servers)
+    memory = {product.name: proportional_memory(own_processes(product)) / 3 for product in products}
     context.say("programs")
     help_times, status_times = client(products, context, 5 if context.is_quick else 12)
     size = context.program.stat().st_size / 1e6
@@ -43,12 +45,24 @@ def measure(context):
 
     rows = [
         row("memory of a node, MiB", "", memory["pgbastion"], beside(memory), 40, 25),
-        row("processor time of three nodes, s/min", "", used["pgbastion"], beside(used), 1.5, 0.5),
+        row("processor time of three nodes, PostgreSQL included, s/min", "", used["pgbastion"], beside(used), 1, 0.8, limits="ratio"),
+        row("of that in PostgreSQL, s/min", "", in_servers["pgbastion"], beside(in_servers)),
         row("`--help`, ms", "", help_times["pgbastion"], beside(help_times), 25, 10),
         row("`status`, ms", "", status_times["pgbastion"], beside(status_times), 40, 15),
         row("size of the program, MB", "", size, None, 35, 20),
     ]
     return {"rows": rows, "method": METHOD.format(seconds=seconds)}
+
+
+def own_processes(product):
+    found = [process for number in product.numbers for process in product.managers(number)]
+    return found + product.monitors() if isinstance(product, AutoFailover) else found
+
+
+def spent(product):
+    """Processor seconds so far, of the product's own processes and of its servers. Sessions come and go, so they are listed anew."""
+    servers = [process for number in product.numbers for process in product.servers(number)]
+    return processor_seconds(own_processes(product)), processor_seconds(servers)
 
 
 def client(products, context, rounds):

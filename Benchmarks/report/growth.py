@@ -9,6 +9,7 @@ from processes import run, wait
 from step import Step
 
 TITLE = "How cost grows"
+NEEDS_STEP = True
 SECONDS = 1500
 METHOD = """pgbastion alone. The primary's node is lost in clusters of more and more nodes, and with replicas that have received more and more WAL
 and not replayed it; `pgbastion status` as a whole process; commits of the core with its store, on one node."""

@@ -2,10 +2,13 @@
 
 import json
 import os
+import pathlib
 import resource
 import shutil
 import signal
+import subprocess
 import sys
+import tempfile
 import time
 import traceback
 
@@ -62,6 +65,15 @@ def run(module, context, run_id, results):
         unfinished.replace(results / f"{context.name}.json")
         context.say("done")
     return status
+
+
+def work_folder():
+    """On a disk: what is flushed to memory costs nothing."""
+    place = tempfile.gettempdir()
+    kind = subprocess.run(["stat", "-f", "-c", "%T", place], capture_output=True, text=True, check=True).stdout.strip()
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="pgbastion-report-", dir="/var/tmp" if kind == "tmpfs" else place))
+    os.chmod(folder, 0o755)
+    return folder
 
 
 def raise_file_limit():
