@@ -4,10 +4,12 @@
 chaos.py [--minutes N] [--seed S] [--first ROUND] [--list]     as root; PGBASTION_BINARY names the program
 
 After each round the cluster has to be whole and writable within 60 s by itself. No acknowledged row may be missing on any server, and
-never may two servers be writable at once. The first failure ends the run; what explains it is printed and kept.
+never may two servers be writable at once. A logical subscriber has to receive every acknowledged row too, unless pgbastion reports
+otherwise. The first failure ends the run; what explains it is printed and kept.
 """
 
 import argparse
+import json
 import os
 import random
 import shutil
@@ -25,8 +27,10 @@ from Lab import Failure, image
 from Lab.commands import run
 from Lab.lab import SERVER_LOG
 from Lab.runner import run_alone
+from Lab.wire import SQLError
 from load import Load, missing
 from machines import FaultyMachine
+from subscriber import PUBLISHER_SETUP, SLOT, WARNING, Subscriber, is_slot_ready, programs, slot_report
 
 WHOLE_WITHIN = 60
 # Starved seconds do not count, but a cluster that never recovers is not excused.
@@ -84,7 +88,7 @@ class Chaos:
         self.until("the first server is writable", 90, lambda: self.sql(first, "CREATE TABLE ledger (writer int, number int)"))
         # Clients need no password here. The rules are copied with the data.
         rules = first.path(first.sql("SHOW hba_file"))
-        rules.write_text("local all chaos trust\nhost all chaos samenet trust\n" + rules.read_text())
+        rules.write_text("local all chaos trust\nhost all chaos,subscriber samenet trust\n" + rules.read_text())
         for statement in (
             "CREATE ROLE chaos LOGIN",
             # Each look at a replica is an error there: the server's log would hold nothing else.
@@ -94,6 +98,7 @@ class Chaos:
             "SELECT pg_reload_conf()",
         ):
             self.until(statement, 20, lambda: self.sql(first, statement))
+        self.before_replicas(first)
         for other in self.machines[1:]:
             self.lab.configure(other, join=first, settings=self.settings)
             other.run("systemctl enable --now pgbastion")
@@ -103,6 +108,9 @@ class Chaos:
 
     def prepare(self, first):
         """For runs that want another cluster: what is on the disk of the first machine before it starts."""
+
+    def before_replicas(self, first):
+        """For runs that need more than the ledger: called when the first server is writable."""
 
     def sql(self, machine, statement):
         try:
@@ -265,6 +273,93 @@ class Chaos:
         self.say(f"{rows} rows acknowledged, {self.audited} of them looked for on every server, {self.lost} lost")
 
 
+class SubscribedChaos(Chaos):
+    """The chaos run with a logical subscriber, which is held to docs/logical-replication.md after each round."""
+
+    def __init__(self, options, lab):
+        super().__init__(options, lab)
+        self.subscriber = None
+        self.was_slot_ready = False
+        self.received = self.ready_rounds = self.resynchronizations = 0
+
+    def prepare(self, first):
+        data = f"{programs().parent.name}/main"
+        first.run(
+            f"{programs()}/initdb -D {data} --auth-local=peer --auth-host=scram-sha-256 --data-checksums --no-sync\n"
+            f"echo 'wal_level = logical' >> {data}/postgresql.conf", user="postgres")
+
+    def before_replicas(self, first):
+        # Early, because replicas copy a slot only when it is 30 s old.
+        for statement in PUBLISHER_SETUP:
+            self.until(statement, 20, lambda: self.sql(first, statement))
+        self.subscriber = Subscriber(self.lab, self.machines)
+        self.subscriber.start()
+        self.until("the subscriber accepts sessions", 30, self.subscriber.accepts_sessions)
+        self.subscriber.subscribe()
+
+    def form(self):
+        super().form()
+        self.wait_for_slot()
+
+    def wait_for_slot(self):
+        self.until("both replicas have the subscriber's slot", 150, lambda: is_slot_ready(self.target("primary")))
+        self.until("the cluster is whole", 120, lambda: not self.flaw(0))
+
+    def round(self, number):
+        self.was_slot_ready = is_slot_ready(self.target("primary"))
+        self.ready_rounds += self.was_slot_ready
+        super().round(number)
+
+    def audit(self):
+        super().audit()
+        try:
+            self.audit_subscriber(self.target("primary"))
+        except (OSError, SQLError) as error:
+            raise Failure(f"the subscriber: {error}") from error
+
+    def audit_subscriber(self, primary):
+        if not slot_report(primary):
+            # A second fault may come before a former primary has its copy.
+            if self.was_slot_ready and len(self.current) == 1:
+                raise Failure(f"{primary.name} has lost the subscriber's slot, although both replicas were reported to have it")
+            self.resynchronize(primary, reason="the slot is reported as lost")
+            return
+        expected = self.load.acknowledged()
+        skipped = self.subscriber.skipped(expected)
+        if not skipped:
+            self.received = len(expected)
+        elif WARNING in json.dumps(primary.status()):
+            self.resynchronize(primary, reason=f"it skipped {len(skipped)} rows, and status warns of that")
+        else:
+            raise Failure(f"the subscriber silently skipped {len(skipped)} acknowledged rows (writer, number): {sorted(skipped)[:10]}")
+
+    def resynchronize(self, primary, reason):
+        self.say(f"resynchronizing the subscriber: {reason}")
+        self.resynchronizations += 1
+        self.subscriber.drop_subscription_and_rows()
+        drop = f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '{SLOT}'"
+        self.until("the old slot is dropped", 30, lambda: self.sql(primary, drop))
+        self.subscriber.subscribe()
+        # A replica restarts for a copy only once in ten minutes, so the copies may take longer; `round` notes whether they are there.
+        deadline = time.monotonic() + 60
+        while time.monotonic() < deadline and not is_slot_ready(self.target("primary")):
+            time.sleep(1)
+        self.until("the cluster is whole", 120, lambda: not self.flaw(0))
+
+    def summary(self):
+        super().summary()
+        self.say(
+            f"{self.received} rows found on the subscriber; {self.ready_rounds} rounds began with its slot on both replicas; "
+            f"{self.resynchronizations} resynchronizations")
+
+    def go(self):
+        try:
+            super().go()
+        finally:
+            if self.subscriber:
+                self.subscriber.stop()
+
+
 def in_lab(name, test, program=None):
     """Runs `test(lab)` on machines that have `program`, by default PGBASTION_BINARY, and returns an exit status."""
     program = program or os.environ.get("PGBASTION_BINARY", "")
@@ -284,7 +379,7 @@ def main():
         for number in range(options.first, options.first + 40):
             print(number, "; ".join(map(str, round_of(options.seed, number))))
         return 0
-    return in_lab("chaos", lambda lab: Chaos(options, lab).go())
+    return in_lab("chaos", lambda lab: SubscribedChaos(options, lab).go())
 
 
 if __name__ == "__main__":
