@@ -82,9 +82,7 @@ final class StartLog: Sendable {
     /// Without the prefix, and without a quoted word of a configuration file, which may be part of a password.
     private static func message(of line: Substring) -> String? {
         guard let mark = line.firstRange(of: "FATAL:") ?? line.firstRange(of: "PANIC:") ?? line.firstRange(of: "LOG:") else { return nil }
-        let text: Substring = line[mark.upperBound...]
-        let quote: Range<Substring.Index>? = text.firstRange(of: ", near token") ?? text.firstRange(of: " name=value format")
-        return String(text[..<(quote?.lowerBound ?? text.endIndex)].prefix(300)).trimmedLine
+        return String(ServerMessage.withoutQuotedWord(text: line[mark.upperBound...]).prefix(300)).trimmedLine
     }
 
     var size: Int64? {
