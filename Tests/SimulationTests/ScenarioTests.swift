@@ -143,6 +143,15 @@ import Testing
         expectWhole(sim)
     }
 
+    @Test func `a primary that is the Raft leader stops as soon as it has its hold`() {
+        let sim = Simulation(SimPlan(seed: 1, nodes: 1))
+        #expect(sim.bringUp())
+        let only = sim.machines[0]
+        only.daemon.stop()
+        #expect(sim.run(atMost: seconds(2)) { !only.daemon.process.isAlive })
+        #expect(only.guardian.core?.status.holdID != nil)
+    }
+
     @Test(arguments: 1...5)
     func `a restart of the primary's daemon under a hold does not touch its server`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
