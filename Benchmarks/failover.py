@@ -17,6 +17,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), "Tests", "Chaos")]
 sys.dont_write_bytecode = True
+os.environ["LAB_INVARIANTS"] = "off"
 
 from chaos import Chaos, in_lab
 from faults import hold_replay_up

@@ -28,7 +28,7 @@ def measure(context):
     runs = {
         name: subprocess.Popen(
             [sys.executable, test, "--minutes", str(minutes), "--lease", str(lease), "--loops", str(2 // len(LEASES)), "--seed", "1", "--to-the-end"],
-            env={**os.environ, "PGBASTION_BINARY": str(context.program)}, stdout=subprocess.PIPE, text=True)
+            env={**os.environ, "PGBASTION_BINARY": str(context.program), "LAB_INVARIANTS": "off"}, stdout=subprocess.PIPE, text=True)
         for name, lease in LEASES.items()}
     rows = []
     for name, process in runs.items():

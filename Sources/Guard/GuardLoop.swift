@@ -32,6 +32,7 @@ final class GuardLoop {
     private var log = GuardLog()
     let watchdog = WatchdogKeeper()
     private let shutdown: ShutdownMonitor = ShutdownMonitor()
+    private let checksInvariants: Bool = InvariantLog.checksAreEnabled
     private var isRunning = true
     private var isCountingIdleTime = false
 
@@ -64,6 +65,7 @@ final class GuardLoop {
     }
 
     func run() throws(BastionError) {
+        if checksInvariants { try InvariantLog.current?.recordStart(process: "guard") }
         observe(listener, .listener)
         observe(timer, .timer)
         observe(idleTimer, .idleTimer)
@@ -129,7 +131,10 @@ final class GuardLoop {
             let next = pending.removeFirst()
             let now = SystemClock.now()
             let effects = core.step(next, now: now)
-            assert(core.brokenInvariant(at: now) == nil, core.brokenInvariant(at: now) ?? "")
+            if checksInvariants, let broken: String = core.brokenInvariant(at: now) {
+                InvariantLog.current?.recordViolation(process: "guard", message: broken)
+                fatalError("broken invariant: \(broken)")
+            }
             for effect in effects { perform(effect) }
         }
         let status = core.status

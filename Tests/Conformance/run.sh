@@ -28,6 +28,9 @@ if [ ! -x "$venv/bin/schemathesis" ]; then
     }
 fi
 
+export PGBASTION_INVARIANT_LOG=$work/invariants.log
+install -m 0666 /dev/null "$PGBASTION_INVARIANT_LOG"
+
 # `sandbox start` becomes the owner of PostgreSQL's files by itself and stays in the foreground.
 "$binary" sandbox start --dir "$work/cluster" >"$work/sandbox.log" 2>&1 &
 pids+=($!)
@@ -62,4 +65,5 @@ sed -n '/=== FAILURES ===/,$p' "$work/report.txt" | head -"${LINES_SHOWN:-400}"
 [ -n "${REPORT:-}" ] && cp "$work/report.txt" "$REPORT"
 # Whatever was asked, the daemon lives and answers.
 curl -sf "$api/livez" >/dev/null || { echo "conformance: the daemon does not answer any more" >&2; result=1; }
+grep -v '^checking ' "$PGBASTION_INVARIANT_LOG" >&2 && result=1
 exit $result

@@ -8,7 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import pages
+from . import invariants, pages
 from .clients import Ledger, Watcher, Writer, two_writers
 from .commands import Failure, expect, run, wait
 from .machine import Machine, remove_cgroup
@@ -34,6 +34,8 @@ class Lab:
         self.image, self.results, self.verbose = image, results, verbose
         self.directory = Path("/run/lab")
         self.store = self.directory / "store"
+        self.invariant_log = self.directory / "invariants.log"
+        self.checks_invariants = os.environ.get("LAB_INVARIANTS") != "off"
         self.cluster_name = "main"
         self.is_synchronous = True
         self.machines: list[Machine] = []
@@ -46,6 +48,7 @@ class Lab:
         self.results.mkdir(parents=True, exist_ok=True)
         self.store.mkdir(parents=True)
         self.store.chmod(0o1777)
+        invariants.create_log(self.invariant_log)
         # A disk that is unmounted here is then also released by the machines that booted meanwhile.
         run("mount", "--make-rshared", "/run")
         run("mount", "-t", "cgroup2", "cgroup2", "/sys/fs/cgroup")
@@ -64,6 +67,7 @@ class Lab:
             elif kind is not KeyboardInterrupt:
                 # Worse than whatever else failed, and often its cause.
                 self.check_single_writer()
+                self.check_invariants()
         finally:
             try:
                 if not has_passed:
@@ -235,6 +239,7 @@ class Lab:
     def check(self) -> None:
         self.stop_writes()
         self.check_single_writer()
+        self.check_invariants()
         self.check_rows()
         self.check_operator_files()
 
@@ -243,6 +248,10 @@ class Lab:
         if overlap := two_writers(self.watchers):
             seconds, start, names = overlap
             raise Failure(f"two writable servers: {names}, for at least {seconds:.1f} s from {start - self.started:.1f} s on")
+
+    def check_invariants(self) -> None:
+        found = invariants.violations(self.invariant_log)
+        expect(not found, "\n".join(["broken invariants:", *found[:10]]))
 
     def check_rows(self) -> None:
         """On the primary, and on every node that it calls healthy."""

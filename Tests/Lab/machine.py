@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from . import invariants
 from .commands import Output, expect, run, run_on_terminal, wait
 from .image import ENVIRONMENT, mount_overlay
 from .wire import get
@@ -43,6 +44,9 @@ class Machine:
         mount_overlay(lab.image, self.disk)
         self.write("/etc/hostname", f"{name}\n")
         self.write("/etc/machine-id", f"{uuid.uuid4().hex}\n")
+        if lab.checks_invariants:
+            setting = f"{invariants.VARIABLE}={invariants.PATH_ON_MACHINE}"
+            self.write("/etc/systemd/system.conf.d/lab.conf", f"[Manager]\nDefaultEnvironment={setting}\n")
 
     @property
     def address(self) -> str:
@@ -76,6 +80,7 @@ class Machine:
             f"--network-namespace-path=/run/netns/{self.name}", "--capability=CAP_NET_ADMIN,CAP_IPC_LOCK", "--resolv-conf=off",
             "--timezone=off", "--link-journal=no", "--console=pipe",
             f"--bind={self.lab.store}:/store", f"--bind={self.logs}:/run/log/journal",
+            f"--bind={self.lab.invariant_log}:{invariants.PATH_ON_MACHINE}",
         ]  # fmt: skip
         console = self.logs / "console"
         with console.open("ab") as file:

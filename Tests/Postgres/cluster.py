@@ -12,6 +12,7 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from Lab import invariants
 from Lab.wire import SQLError, Session, get
 
 PORTS = 6
@@ -75,7 +76,7 @@ postgresql: {{bin_dir: {cluster.programs}, data_dir: {self.data}, port: {self.po
         with open(self.log, "a") as log:
             subprocess.Popen(
                 [self.cluster.program, "serve", "--config", self.configuration], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True, cwd="/")
+                start_new_session=True, cwd="/", env=os.environ | {invariants.VARIABLE: str(self.cluster.invariant_log)})
 
     def pgbastion(self, *words, check=True):
         """What the client program says."""
@@ -161,6 +162,7 @@ class Cluster:
     def __init__(self, name, directory, program, programs, nodes, extra=""):
         self.name, self.directory, self.program, self.programs = name, directory / name, program, programs
         self.extra = extra
+        self.invariant_log = invariants.create_log(directory / f"{name}.invariants")
         first = free_ports(nodes * PORTS)
         self.nodes = [Node(self, number, first + PORTS * (number - 1)) for number in range(1, nodes + 1)]
 
@@ -182,6 +184,10 @@ class Cluster:
                 return False
         return True
 
+    def check_invariants(self):
+        if found := invariants.violations(self.invariant_log):
+            raise Failure("; ".join(found[:10]))
+
     def stop(self):
         """The guards end their servers when the daemons are gone."""
         for node in self.nodes:
@@ -197,6 +203,7 @@ class Cluster:
             node.lose_power()
 
     def end_of_logs(self):
+        print(*invariants.violations(self.invariant_log), sep="\n", flush=True)
         for node in self.nodes:
             if node.log.exists():
                 print(f"-- {self.name} {node.name}", *node.log.read_text(errors="replace").splitlines()[-25:], sep="\n", flush=True)

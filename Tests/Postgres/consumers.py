@@ -240,7 +240,9 @@ def tell(version, program, programs):
                 story.kill()
         for _ in range(KILLS - len(kills & set(range(1, SWITCHOVERS + 1)))):
             story.kill()
-        print(f"PostgreSQL {version}: {SWITCHOVERS} switchovers, {KILLS} lost machines: {story.end()}; {time.monotonic() - began:.0f} s")
+        summary = story.end()
+        story.cluster.check_invariants()
+        print(f"PostgreSQL {version}: {SWITCHOVERS} switchovers, {KILLS} lost machines: {summary}; {time.monotonic() - began:.0f} s")
         return True
     except (Failure, OSError, SQLError, subprocess.SubprocessError) as failure:
         print(f"✘ PostgreSQL {version}: {failure}")

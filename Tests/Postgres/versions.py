@@ -201,6 +201,8 @@ def tell(program, programs, report):
         for name, step in Story.STEPS.items():
             began = time.monotonic()
             step(story)
+            for cluster in story.clusters:
+                cluster.check_invariants()
             report(name, time.monotonic() - began)
     except BaseException as error:
         if not isinstance(error, Failure):

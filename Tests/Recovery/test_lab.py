@@ -19,6 +19,12 @@ def test_closing_checks_detect_violations(lab):
     lost = lab.write(2)
     lab.check()
 
+    checking = {line.split()[1] for line in lab.invariant_log.read_text().splitlines()}
+    expect(checking == {"daemon", "guard"}, f"invariants are checked by {checking}, not by daemon and guard")
+    node.run("echo 'violation guard: no timer' >>/run/invariants.log", user="postgres")
+    expect(fails(lab.check, "no timer"), "a broken invariant went unnoticed")
+    lab.invariant_log.write_text("")
+
     node.revert(snapshot)
     node.power_on()
     expect(wait("the rows", 120, lambda: lab.rows(node)) == kept, "the machine was not reverted")

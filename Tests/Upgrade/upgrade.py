@@ -18,6 +18,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from Lab import invariants
 from Lab.clients import Client
 
 
@@ -140,6 +141,8 @@ def become(user):
 def main(old, new):
     directory = pathlib.Path(tempfile.mkdtemp(prefix="pgbastion-upgrade-"))
     cluster_directory = directory / "cluster"
+    invariant_log = invariants.create_log(directory / "invariants.log")
+    os.environ[invariants.VARIABLE] = str(invariant_log)
     released = directory / "pgbastion"
     released.write_bytes(lzma.open(old).read() if old.endswith(".xz") else pathlib.Path(old).read_bytes())
     released.chmod(0o755)
@@ -189,6 +192,8 @@ def main(old, new):
         lost = {row for _, row in acknowledged} - rows
         if lost or not acknowledged:
             raise SystemExit(f"FAILED: {len(lost)} of {len(acknowledged)} acknowledged rows are lost")
+        if found := invariants.violations(invariant_log):
+            raise SystemExit(f"FAILED: {found[:10]}")
         pause = max(after[0] - before[0] for before, after in zip(acknowledged, acknowledged[1:]))
         print(f"ok: {len(acknowledged)} acknowledged rows, none lost; longest pause {pause:.2f} s")
         print(f"    {primary} stayed the primary; no server was restarted; the upgrade is finalized; replication is encrypted")

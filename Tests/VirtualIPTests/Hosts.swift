@@ -2,6 +2,7 @@ import FoundationEssentials
 import Glibc
 import PostgresTestKit
 import Synchronization
+import Testing
 
 /// Hosts on one Ethernet segment: each a network namespace that lives as long as a process in it, joined by a bridge.
 final class Hosts: Sendable {
@@ -12,6 +13,7 @@ final class Hosts: Sendable {
     private let keepers: Mutex<[TestProcess]>
     private let daemons = Mutex<[Int: TestProcess]>([:])
     private let program: String
+    private var invariantLog: String { directory.path + "/invariants.log" }
 
     init() throws {
         guard geteuid() == 0 else {
@@ -26,6 +28,7 @@ final class Hosts: Sendable {
         do {
             for keeper in started { try Wire.waitForNamespace(of: keeper.pid) }
             try connect(started)
+            try Wire.run("install -m 0666 /dev/null '\(invariantLog)'")
         } catch {
             remove()
             throw error
@@ -53,6 +56,8 @@ final class Hosts: Sendable {
             keeper.send(SIGKILL)
             _ = keeper.waitForExit()
         }
+        let recorded = String(decoding: FileManager.default.contents(atPath: invariantLog) ?? Data(), as: UTF8.self)
+        for line in recorded.split(separator: "\n") where !line.hasPrefix("checking ") { Issue.record("\(line)") }
         directory.remove()
         unlink(program)
     }
@@ -144,7 +149,8 @@ final class Hosts: Sendable {
                 "--init-groups",
             ]
             + rights + ["--", program, "serve", "--config", file(index)]
-        let process = TestProcess.start(command, environment: Wire.environment, logFile: root + "/log")
+        let environment = Wire.environment + ["PGBASTION_INVARIANT_LOG=\(invariantLog)"]
+        let process = TestProcess.start(command, environment: environment, logFile: root + "/log")
         daemons.withLock { $0[index] = process }
     }
 

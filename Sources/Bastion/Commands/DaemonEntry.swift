@@ -3,6 +3,8 @@ import ClusterModel
 import ConfigFiles
 import FoundationEssentials
 import Glibc
+import Guard
+import NodeCore
 import RaftIO
 import Telemetry
 
@@ -24,6 +26,7 @@ package enum DaemonEntry {
                 detail: "PostgreSQL refuses to run as root, and the daemon starts it as its own user",
                 hint: "start it as the owner of the data directory, for instance with the shipped systemd unit")
         }
+        if configuration.nodeSettings.checksInvariants { try InvariantLog.current?.recordStart(process: "daemon") }
         raiseFileLimit()
         pgb_keep_little_memory()
         let environment = ProcessInfo.processInfo.environment

@@ -120,9 +120,7 @@ extension NodeConfiguration {
         }
         settings.policy = policySettings
         settings.virtualAddress = virtualAddressSettings
-        #if !DEBUG
-            settings.checksInvariants = false
-        #endif
+        settings.checksInvariants = InvariantLog.checksAreEnabled
         return settings
     }
 

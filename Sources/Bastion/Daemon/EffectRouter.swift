@@ -105,7 +105,9 @@ package final class EffectRouter: EffectPerformer {
             allowStop()
         case .hook(let call): hooks.withLock { $0 }?.run(call)
         case .archive(let snapshot): archives.withLock { $0 }?.deliver(snapshot)
-        case .halt(let code, let reason): fatal(BastionError(code, reason))
+        case .halt(let code, let reason):
+            if code == .internal { InvariantLog.current?.recordViolation(process: "daemon", message: reason) }
+            fatal(BastionError(code, reason))
         }
     }
 

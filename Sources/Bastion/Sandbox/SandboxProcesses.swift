@@ -1,6 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Guard
 
 /// Processes of a sandbox, looked up in /proc.
 enum SandboxProcesses {
@@ -76,6 +77,7 @@ enum SandboxProcesses {
 
     static func environment() -> [String] {
         ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "SWIFT_BACKTRACE=enable=no"]
+            + (InvariantLog.current.map { ["\(InvariantLog.variable)=\($0.path)"] } ?? [])
     }
 }
 

@@ -67,6 +67,7 @@ enum HelpTopic: String, CaseIterable {
         ("PGBASTION_OUTPUT", "as --output"),
         ("PGBASTION_TIMEOUT", "as --timeout"),
         ("PGBASTION_NO_INPUT, CI", "as --no-input"),
+        ("PGBASTION_INVARIANT_LOG", "for tests: daemon and guard check invariants, and append violations to this file"),
         ("NO_COLOR, CLICOLOR_FORCE, TERM", "colours: none, in every case, none when dumb; --color has precedence"),
         ("PAGER", "shows the output of help on a terminal"),
         ("XDG_CONFIG_HOME", "its pgbastion/contexts.yaml has the clusters with names; default ~/.config"),

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import Glibc
+import Guard
 import PostgresTestKit
 import Synchronization
 
@@ -21,6 +22,7 @@ enum Shell {
             unlink(stem + ".err")
         }
         var variables = ["PATH": "/usr/local/bin:/usr/bin:/bin", "LC_ALL": "C.UTF-8", "HOME": "/tmp", "TERM": "dumb"]
+        variables[InvariantLog.variable] = InvariantLog.current?.path
         variables.merge(environment) { _, new in new }
         let process = TestProcess.start(
             ["/bin/bash", "-c", "set -o pipefail; exec 2>'\(stem).err'; \(script)"],
