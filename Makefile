@@ -50,7 +50,7 @@ RESULTS = .build/packages
 # The program and its tests are linked out of the same objects.
 RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld
 
-.PHONY: help begin setup build program tests demo test lint format docs simulate fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
+.PHONY: help begin setup build program tests demo test lint format docs simulate mutations fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
 	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-recovery lab-package
 
 help:
@@ -63,6 +63,7 @@ help:
 	@echo "make lint       swift format, ruff, mypy and shellcheck on new files; make format formats Swift"
 	@echo "make docs       write the generated reference, manual pages and completions anew"
 	@echo "make simulate   whole clusters under faults: SEEDS=5000, or SEED=n for one"
+	@echo "make mutations  deliberate safety bugs, each of which the simulator must catch: FILTER=regex, SEEDS=5000, RECORD=1"
 	@echo "make fuzz       damaged input, FUZZ_ROUNDS=200000 per test"
 	@echo "make bench-report  pgbastion beside Patroni, etcd, HAProxy, PgBouncer and pg_auto_failover; writes docs/performance.md: SECTIONS=\"consensus\", ROUNDS=3"
 	@echo "make bench      the benchmarks; make bench-backup: backups beside cp and tar; make bench-cli: the client"
@@ -141,6 +142,7 @@ test-program: lab-package
 	@Tests/run.sh "lint" $(MAKE) --no-print-directory lint
 	@SWIFT="$(SWIFT)" Tests/run.sh "the lint script rejects bad files" Tests/Lint/test_lint.py
 	@Tests/run.sh "stored and wire formats match the version" Tests/Formats/formats.py
+	@Tests/run.sh "the mutation patches apply" Tests/Mutations/mutations.py --check
 	@Tests/run.sh "a cluster's story with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
@@ -246,6 +248,9 @@ simulate: PACKAGES = $(BUILD_PACKAGES)
 simulate: setup
 	$(COMPILE) -c release --scratch-path .build/simulate --static-swift-stdlib --product pgbastion-simulate
 	$(if $(SEED),.build/simulate/release/pgbastion-simulate $(SEED),Tests/simulate.sh .build/simulate/release/pgbastion-simulate $(SEEDS))
+
+mutations:
+	SWIFT="$(SWIFT)" Tests/Mutations/mutations.py --seeds $(SEEDS) $(if $(RECORD),--record) '$(FILTER)'
 
 fuzz: build
 	PGBASTION_FUZZ_ROUNDS=$(FUZZ_ROUNDS) $(SWIFT) test --skip-build --filter Fuzz

@@ -224,7 +224,7 @@ let package = Package(
             name: "ScenarioTests",
             dependencies: [
                 "Bastion", "BackupArchive", "CLibPQ", "ClusterModel", "FailoverCore", "HTTPAPI", "NodeCore", "PostgresControl",
-                "PostgresTestKit", "RaftIO", "RaftCore", "Waiting",
+                "Guard", "PostgresTestKit", "RaftIO", "RaftCore", "Waiting",
             ],
             swiftSettings: quick),
         .testTarget(
