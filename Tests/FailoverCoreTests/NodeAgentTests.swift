@@ -73,6 +73,22 @@ import Testing
         #expect(bench.jobs.contains { if case .clone = $0 { true } else { false } })
     }
 
+    @Test func `a refused clone is repeated, until its reason is examined again`() {
+        let bench = AgentBench("b")
+        bench.stopped(at(2, 900), wasStandby: true)
+        for _ in 0..<5 { bench.finish(.inspectStopped, .failed(BastionError(.corrupt, "unreadable"))) }
+        for pause in [1000, 20_000, 20_000, 20_000, 20_000, 300_000] as [Int64] {
+            bench.wait(pause)
+            guard case .act(let action)? = bench.evaluate().first, case .clone = action else {
+                Issue.record("no clone after \(pause) ms")
+                return
+            }
+            bench.finish(action, .failed(BastionError(.preconditionFailed, "no space")))
+        }
+        bench.wait(20_000)
+        #expect(bench.evaluate().contains(.act(.inspectStopped)))
+    }
+
     @Test func `without checksums a diverged node is cloned (AG19)`() {
         let bench = AgentBench("a")
         bench.bServesTimeline3(fork: 800)

@@ -137,7 +137,6 @@ struct AgentMemory: Sendable {
         switch AgentMemory.lane(of: action) {
         case .main:
             job = action
-            if case .clone = action { watch.copyBegins(now) }
             if changesData(action) { stopped = nil }
         case .pledge:
             pledgeJob = action
@@ -169,7 +168,10 @@ struct AgentMemory: Sendable {
                 failedRecovery = (request, now.advanced(by: progress.method == nil ? .seconds(10) : restores.pause(after: progress)))
             }
             if case .carrySlots = action { slots.looked(nil, now: now) }
-            if case .clone(let source, _, _) = action { copies.failed(source, now) }
+            if case .clone(let source, _, _) = action {
+                copies.failed(source, now)
+                watch.copyFailed(now: now)
+            }
             forgetAttempt(action)
             if changesData(action) { stopped = nil }
             if case .checkpoint = action, let id = orderedCheckpoint { directiveResults[id] = .some(error.message) }
@@ -203,6 +205,7 @@ struct AgentMemory: Sendable {
             completedJobDiverged = false
             delayed = DelayedReplica()
             copies = CopyPause()
+            watch.dataReplaced(now: now)
         case (.checkpoint, _):
             if let id = orderedCheckpoint {
                 directiveResults[id] = .some(nil)

@@ -15,13 +15,16 @@ struct FollowWatch: Sendable {
     static let readings = 5
     /// Limit: copies that the agent makes of its own accord, within a day.
     static let copies = 3
+    /// After clones were refused for so long, the old data are tried again: the reason may no longer hold.
+    static let refusalPatience: Duration = .seconds(300)
 
     /// Since when the node should follow and does not.
     private(set) var since: ClockStamp?
     /// What the agent tried last and could not do, until the node follows.
     private(set) var failure: String?
     /// Why nothing but a new copy helps; the next job is that copy.
-    private(set) var copyReason: String?
+    private(set) var copyReason: String? { didSet { refusedSince = nil } }
+    private var refusedSince: ClockStamp?
     private var copiedAt: [ClockStamp] = []
     private var startup: (facts: StartupFacts, since: ClockStamp)?
     /// Starts that were ended because nothing went on in them, since a session was last accepted.
@@ -46,6 +49,7 @@ struct FollowWatch: Sendable {
             copyReason = nil
             archiveSince = nil
         }
+        if c.facts?.unfinishedJob == "clone" { dataReplaced(now: c.now) }
         observeStart(c)
         let reached = c.server.map { max($0.receivedLSN ?? .zero, $0.replayedLSN ?? .zero) }
         guard let reached else { return position = nil }
@@ -126,7 +130,14 @@ struct FollowWatch: Sendable {
 
     mutating func needsCopy(_ reason: String) { copyReason = reason }
 
-    mutating func copyBegins(_ now: ClockStamp) {
+    mutating func copyFailed(now: ClockStamp) {
+        let first: ClockStamp = refusedSince ?? now
+        refusedSince = first
+        if now.since(first) >= FollowWatch.refusalPatience { copyReason = nil }
+    }
+
+    /// Also by a clone that began and did not finish, which D48 repeats. A refused clone does not count against the limit.
+    mutating func dataReplaced(now: ClockStamp) {
         guard copyReason != nil else { return }
         copyReason = nil
         unreadable = 0
