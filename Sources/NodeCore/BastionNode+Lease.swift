@@ -92,6 +92,11 @@ extension BastionNode {
     }
 
     mutating func takeHold(seconds: Double, id: UInt64, metadata m: RequestMetadata) {
+        guard seconds >= 1, seconds <= 600 else {
+            let error: BastionError = BastionError(
+                .invalidRequest, "invalid duration of a restart hold", detail: "\(seconds) s", hint: "use 1 to 600 seconds")
+            return answer(id: id, .failure(error))
+        }
         let milliseconds = Int64(seconds * 1000)
         let result: Result<ClusterReply, BastionError>? = orderedHold.begin(
             milliseconds: milliseconds, holdID: newHoldID, replyID: id, guardStatus: guardStatus, observed: observed)

@@ -67,6 +67,13 @@ import Testing
         #expect(upgraded.state("a").postgresParameters?.values == ["wal_level": "logical"])
     }
 
+    @Test func `a hold outside its limits is refused`() throws {
+        let bench = try two()
+        for seconds in [Double.nan, .infinity, -1, 0.5, 601, 1e300] {
+            #expect(failure(bench.ask("a", .takeHold(seconds: seconds)))?.code == .invalidRequest)
+        }
+    }
+
     @Test func `a hold is taken only where the primary serves (4_8)`() throws {
         let bench = try two()
         for node in ["a", "b"] {
