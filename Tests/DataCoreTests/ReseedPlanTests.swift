@@ -34,6 +34,20 @@ import Testing
         #expect(refusal(facts)?.message == "could not clone: not enough free space in \"/space\"")
     }
 
+    @Test func `a copy of unknown distribution is tried if it may fit, and deletes only if it must fit`() throws {
+        var facts = tight
+        facts.keepOldSeconds = 0
+        facts.fileSystems = [.init(path: "/data", freeBytes: 10, currentBytes: 100), .init(path: "/other", freeBytes: 250)]
+        #expect(refusal(facts)?.cause == .noSpace)
+        facts.fileSystems[1].hasTablespaceOfUnknownSize = true
+        #expect(refusal(facts)?.cause == .noSpace)
+        facts.fileSystems[1].freeBytes = 400
+        #expect(try !ReseedPlan(facts: facts).deletesData)
+        facts.fileSystems[1].hasTablespaceOfUnknownSize = false
+        facts.fileSystems[0].currentBytes = 400
+        #expect(try ReseedPlan(facts: facts).steps.first == .deleteCurrentData)
+    }
+
     @Test func `a method is passed over only for one that can run`() {
         let (a, b) = (ReseedFacts.Method(name: "a"), ReseedFacts.Method(name: "b"))
         let absent = ReseedFacts.Method(name: "c", missingProgram: "c")
@@ -62,7 +76,9 @@ import Testing
                 let free: [UInt64] = facts.fileSystems.map { disk in
                     old.reduce(disk.freeBytes + (current ? disk.currentBytes : 0)) { $0 + $1.bytes[disk.path, default: 0] }
                 }
-                return zip(free, facts.fileSystems).allSatisfy { $0 >= $1.copyBytes * 21 / 20 } && free.reduce(0, +) >= total * 21 / 20
+                let others: [UInt64] = facts.fileSystems.dropFirst().map(\.copyBytes)
+                let charged: [UInt64] = [total - others.reduce(0, +)] + others
+                return zip(free, charged).allSatisfy { $0 >= $1 * 21 / 20 }
             }
             let expendable = facts.quarantined.filter { $0.data.keepUntil != 101 }
             let mayDelete = facts.isMountPoint && facts.keepOldSeconds == 0

@@ -53,6 +53,11 @@ struct DeletionTests {
         #expect(try quarantine.retainedWithinDataDirectory() == DurableFiles.linkTarget(retained + "/pg_wal"))
         try quarantine.remember(keepSeconds: 60)
         #expect(try quarantine.keepSeconds(requested: nil, after: nil) == 60 && quarantine.keepSeconds(requested: 5, after: nil) == 5)
+        try quarantine.endOrderedClone()
+        #expect(try quarantine.keepSeconds(requested: nil, after: nil) == nil)
+        try quarantine.remember(keepSeconds: 30 * 86_400)
+        try quarantine.endOrderedClone()
+        #expect(try quarantine.keepSeconds(requested: nil, after: nil) == 2_592_000)
         // A refused `--keep-old 0` is no permission for a later automatic clone.
         try quarantine.remember(keepSeconds: 0)
         #expect(try quarantine.keepSeconds(requested: nil, after: nil) == nil)

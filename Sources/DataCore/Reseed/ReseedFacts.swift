@@ -9,6 +9,7 @@ package struct ReseedFacts: Sendable, Hashable {
         package var copyBytes: UInt64
         /// What deleting the current data would free here.
         package var currentBytes: UInt64
+        package var hasTablespaceOfUnknownSize: Bool = false
 
         package init(path: String, freeBytes: UInt64, copyBytes: UInt64 = 0, currentBytes: UInt64 = 0) {
             self.path = path
@@ -61,7 +62,7 @@ package struct ReseedFacts: Sendable, Hashable {
     package var sourceError: String?
     /// The size of the whole copy; nil if the source does not tell.
     package var copyBytes: UInt64?
-    /// Their free space includes what `unfinishedCopies` occupy.
+    /// The data directory's is the first. Their free space includes what `unfinishedCopies` occupy.
     package var fileSystems: [FileSystem] = []
     /// Oldest first.
     package var quarantined: [Quarantined] = []

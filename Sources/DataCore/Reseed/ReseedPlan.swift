@@ -79,19 +79,19 @@ package struct ReseedPlan: Sendable, Hashable {
     /// The oldest data goes first, the current data last, and nothing goes unless the copy then fits.
     private static func deletionsToFit(facts: ReseedFacts) throws(Refusal) -> [Step] {
         var space: CopySpace = CopySpace(facts: facts)
-        guard let shortage = space.shortage else { return [] }
+        guard let shortage = CopySpace.certainShortage(facts: facts) else { return [] }
         let policy: OldDataPolicy = OldDataPolicy(now: facts.now)
         var steps: [Step] = []
         for old in facts.quarantined where !policy.isRetained(old.data) && space.isRelieved(by: old.bytes) {
             space.release(bytes: old.bytes)
             steps.append(.deleteOldData(path: old.data.path))
         }
-        if facts.hasCurrentData, space.shortage != nil {
+        if facts.hasCurrentData, !space.fits {
             for disk in facts.fileSystems { space.release(bytes: [disk.path: disk.currentBytes]) }
             steps.append(.deleteCurrentData)
         }
         // Elsewhere the operator can delete the old directories without touching the data directory.
-        let deletingHelps: Bool = facts.isMountPoint && space.shortage == nil
+        let deletingHelps: Bool = facts.isMountPoint && space.fits
         if deletingHelps, facts.keepOldSeconds == 0 { return steps }
         throw Refusal(
             cause: .noSpace, message: "could not clone: not enough free space in \"\(shortage.path)\"",

@@ -10,6 +10,7 @@ package final class PostgresServer: Sendable {
     private let input: PostgresSettingsInput
     let worker: ServerWorker
     private let keeper: QuarantineKeeper
+    private let dryRunSurvey: ReseedSurvey
     private let reader: FactsReader
     private let probe: StorageProbe
     private let lookSession: SQLSession
@@ -40,6 +41,7 @@ package final class PostgresServer: Sendable {
         encryption = EncryptionTrial(input)
         readiness = ReadinessWatch(inspector: ReadinessInspector(input: input, programs: programs))
         keeper = QuarantineKeeper(input)
+        dryRunSurvey = ReseedSurvey(input: input)
         worker = ServerWorker(input: input, programs: programs, reader: reader)
     }
 
@@ -102,7 +104,7 @@ package final class PostgresServer: Sendable {
 
     /// The steps that a clone would take now, or why it would be refused. Changes nothing.
     package func planClone(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64?) async throws(BastionError) -> [String] {
-        let found: ReseedSurvey.Findings = try await worker.survey.findings(
+        let found: ReseedSurvey.Findings = try await dryRunSurvey.findings(
             source: source, slot: slot, keepOldSeconds: keepOldSeconds, id: DataIdentity.drawn().id.short)
         do { return try found.plan().lines } catch {
             let reasons: [String] = [error.message, error.detail, error.hint].compactMap(\.self)

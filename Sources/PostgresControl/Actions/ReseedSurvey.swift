@@ -4,7 +4,7 @@ import Glibc
 
 /// Collects the facts of a `ReseedPlan` without changing anything, for a clone and for its dry run.
 ///
-/// On a queue of its own: measuring a large data directory takes long, and no action may wait for a dry run (D34).
+/// Each instance has its own queue: measuring a large data directory takes long, and no action may wait for a dry run (D34).
 actor ReseedSurvey {
     struct Findings: Sendable {
         var facts: ReseedFacts
@@ -56,7 +56,7 @@ actor ReseedSurvey {
             // Another cluster need not let us ask more.
             if !source.isOutside {
                 let usable: [String] = facts.methods.filter { $0.missingProgram == nil }.map(\.name)
-                if let slot, configured.first(where: { usable.contains($0.name) })?.isBaseBackup == true {
+                if let slot, configured.allSatisfy({ $0.isBaseBackup || !usable.contains($0.name) }) {
                     try await server.require(slot: slot)
                 }
                 if let bytes = await server.relationBytes() {
@@ -78,13 +78,17 @@ actor ReseedSurvey {
         var usage: DiskUsage = DiskUsage()
         usage.add(directory: DurableFiles.parent(of: found.job.target), copyBytes: found.relationBytes["", default: 0])
         for disk in found.job.disks {
-            usage.add(directory: disk.place.path, copyBytes: found.relationBytes[DurableFiles.name(of: disk.place.name), default: 0])
+            usage.add(
+                directory: disk.place.path, copyBytes: found.relationBytes[DurableFiles.name(of: disk.place.name), default: 0],
+                isTablespaceOfUnknownSize: found.relationBytes.isEmpty && disk.place.name != "pg_wal")
         }
         found.facts.copyBytes = copyBytes
         found.facts.hasCurrentData = DataDirectory.state(place.path) == .present
         found.facts.unfinishedCopies = try unfinishedCopies(of: place)
         found.facts.quarantined = []
-        // Only there can the plan delete old data, so only there is it worth walking through.
+        found.facts.fileSystems = usage.fileSystems(currentBytes: [:], reclaimedBytes: [:])
+        guard CopySpace.isShort(facts: found.facts) else { return found }
+        // Only in a mount point can the plan delete old data, so only there is it worth walking through.
         let current: [String: UInt64] = place.isFixed ? usage.bytes(of: try currentEntries(of: place)) : [:]
         for old in try quarantine.entries() {
             let bytes: [String: UInt64] = place.isFixed ? usage.bytes(of: try quarantine.parts(of: old.path) + [old.path]) : [:]

@@ -10,14 +10,12 @@ actor Reseeder: ServerComponent {
     private let survey: ReseedSurvey
     nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
 
-    init(
-        server: LocalServer, configuration: ConfigurationKeeper, adopter: ConfigurationAdopter, archiver: WALArchiver, survey: ReseedSurvey
-    ) {
+    init(server: LocalServer, configuration: ConfigurationKeeper, adopter: ConfigurationAdopter, archiver: WALArchiver) {
         self.server = server
         self.configuration = configuration
         self.adopter = adopter
         self.archiver = archiver
-        self.survey = survey
+        survey = ReseedSurvey(input: server.input)
     }
 
     /// AG16. Nothing is marked or deleted until the plan stands, so after a refusal the old data can be started again.
@@ -26,14 +24,19 @@ actor Reseeder: ServerComponent {
         try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         try DataPlace(input.dataDirectory).requireRights()
         let former: JobMarker? = try JobMarker.read(input.markerFile)
-        try Quarantine(input).remember(keepSeconds: try Quarantine(input).keepSeconds(requested: keepOldSeconds, after: former))
+        let keepSeconds: UInt64? = try Quarantine(input).keepSeconds(requested: keepOldSeconds, after: former)
+        var isPrepared: Bool = true
+        // An unfinished copy may fill the disk, so a failure counts only after that is deleted.
+        do { try writeRequestFiles(keepSeconds: keepSeconds) } catch { isPrepared = false }
         try requirePasswords(for: source)
-        try store.writePassfiles(forReceiver: nil)
         let identity: DataIdentity = DataIdentity.drawn()
         var found: ReseedSurvey.Findings = try await survey.findings(
-            source: source, slot: slot, keepOldSeconds: keepOldSeconds, id: identity.id.short)
+            source: source, slot: slot, keepOldSeconds: keepSeconds, id: identity.id.short)
         let plan: ReseedPlan = try found.plan()
+        try deleteUnfinishedCopies(plan: plan)
+        if !isPrepared { try writeRequestFiles(keepSeconds: keepSeconds) }
         if source.isOutside, let slot { try await SourceServer(endpoint: source, input: input).create(slot: slot) }
+        await archiver.archiveBeforeCopy(reporter)
 
         if former?.isComplete != false { try LocalFiles(input).deleteSaved() }
         var marker: JobMarker = JobMarker(kind: .clone, id: identity.id.short, isComplete: false)
@@ -66,6 +69,17 @@ actor Reseeder: ServerComponent {
         try DurableFiles.remove(input.markerFile)
     }
 
+    private func writeRequestFiles(keepSeconds: UInt64?) throws(BastionError) {
+        try Quarantine(input).remember(keepSeconds: keepSeconds)
+        try store.writePassfiles(forReceiver: nil)
+    }
+
+    private func deleteUnfinishedCopies(plan: ReseedPlan) throws(BastionError) {
+        for case .deleteUnfinishedCopy(let path) in plan.steps {
+            try TreeDeleter(input).delete(generated: path, reason: "the copy of an interrupted clone")
+        }
+    }
+
     /// Nobody can hand us the passwords of another cluster.
     private func requirePasswords(for source: PostgresEndpoint) throws(BastionError) {
         guard source.isOutside, try store.load() == nil else { return }
@@ -86,6 +100,7 @@ actor Reseeder: ServerComponent {
             guard let bytes = watcher.unfitBytes else { throw error }
             let second: ReseedPlan = try await survey.remeasured(found, copyBytes: bytes).plan()
             guard second.deletesData else { throw error }
+            try deleteUnfinishedCopies(plan: second)
             return try await execute(plan: second, found: found, watcher: CloneWatcher(found.job, reporter: reporter), reporter: reporter)
         }
     }
@@ -101,7 +116,7 @@ actor Reseeder: ServerComponent {
         var method: CopyMethod?
         for step in plan.steps {
             switch step {
-            case .deleteUnfinishedCopy(let path): try TreeDeleter(input).delete(generated: path, reason: "the copy of an interrupted clone")
+            case .deleteUnfinishedCopy: break  // Done before the first write.
             case .deleteOldData(let path):
                 try quarantine.delete(path: path, reason: reason)
                 reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(path)\" to make room (--keep-old 0)"))

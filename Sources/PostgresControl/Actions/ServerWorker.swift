@@ -3,7 +3,6 @@ import ClusterModel
 /// Dispatches the actions of one server to its components, one action at a time.
 actor ServerWorker: ServerComponent {
     let server: LocalServer
-    let survey: ReseedSurvey
     private let configuration: ConfigurationKeeper
     let adopter: ConfigurationAdopter
     let parameters: ParameterReader
@@ -29,7 +28,6 @@ actor ServerWorker: ServerComponent {
     init(input: PostgresSettingsInput, programs: ProgramRunner, reader: FactsReader) {
         let session: SQLSession = SQLSession(label: "actions") { LocalConnection.parameters(input) }
         server = LocalServer(input: input, programs: programs, reader: reader, session: session)
-        survey = ReseedSurvey(input: input)
         slotCopies = LogicalSlotCopies(input: input, reader: reader, session: session)
         configuration = ConfigurationKeeper(server: server)
         adopter = ConfigurationAdopter(server: server)
@@ -44,7 +42,7 @@ actor ServerWorker: ServerComponent {
         initializer = DataInitializer(server: server, configuration: configuration)
         archiver = WALArchiver(server: server, parameters: parameters, inspector: inspector)
         rewinder = Rewinder(server: server, configuration: configuration, parameters: parameters, inspector: inspector, archiver: archiver)
-        reseeder = Reseeder(server: server, configuration: configuration, adopter: adopter, archiver: archiver, survey: survey)
+        reseeder = Reseeder(server: server, configuration: configuration, adopter: adopter, archiver: archiver)
     }
 
     func perform(_ action: PostgresAction, progress: @escaping @Sendable (JobReport) -> Void) async -> PostgresOutcome {
@@ -84,6 +82,7 @@ actor ServerWorker: ServerComponent {
                 try await self.initializer.recover(request, reporter)
             }
         case .prepareStandby(let settings):
+            try Quarantine(input).endOrderedClone()
             try await applier.prepareStandby(settings)
             try await timelines.dropReservations()
             await archiver.keepArchiving()
@@ -118,7 +117,6 @@ actor ServerWorker: ServerComponent {
         case .inspectStopped: return .inspected(try await inspector.inspectStopped())
         case .clone(let source, let slot, let keepOldSeconds):
             try await reporting("clone", progress) { reporter throws(BastionError) in
-                await self.archiver.archiveBeforeCopy(reporter)
                 try await self.reseeder.clone(source: source, slot: slot, keepOldSeconds: keepOldSeconds, reporter: reporter)
             }
         case .rewind(let source):

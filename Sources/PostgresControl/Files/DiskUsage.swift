@@ -6,16 +6,15 @@ struct DiskUsage {
     private var disks: [(device: UInt64, facts: ReseedFacts.FileSystem)] = []
 
     /// A directory that does not exist yet is on the file system of its nearest ancestor.
-    mutating func add(directory: String, copyBytes: UInt64) {
+    mutating func add(directory: String, copyBytes: UInt64, isTablespaceOfUnknownSize: Bool = false) {
         var path: String = directory
         while path != "/", !DurableFiles.exists(path) { path = DurableFiles.parent(of: path) }
         // The slash follows a symbolic link.
         guard let device = DiskUsage.device(of: path + "/"), let free = DurableFiles.freeBytes(at: path) else { return }
-        if let index = disks.firstIndex(where: { $0.device == device }) {
-            disks[index].facts.copyBytes += copyBytes
-        } else {
-            disks.append((device, ReseedFacts.FileSystem(path: path, freeBytes: free, copyBytes: copyBytes)))
-        }
+        let index: Int = disks.firstIndex { $0.device == device } ?? disks.count
+        if index == disks.count { disks.append((device, ReseedFacts.FileSystem(path: path, freeBytes: free))) }
+        disks[index].facts.copyBytes += copyBytes
+        if isTablespaceOfUnknownSize { disks[index].facts.hasTablespaceOfUnknownSize = true }
     }
 
     /// What these trees occupy, by `ReseedFacts.FileSystem.path`.

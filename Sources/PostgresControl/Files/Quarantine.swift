@@ -7,6 +7,7 @@ struct Quarantine: Sendable {
     private let input: PostgresSettingsInput
     private let deleter: TreeDeleter
     private static let keepFile: String = "pgbastion.keep-until"
+    private static let defaultKeepSeconds: UInt64 = 7 * 86_400
 
     init(_ input: PostgresSettingsInput) {
         self.input = input
@@ -17,17 +18,30 @@ struct Quarantine: Sendable {
     private var policy: OldDataPolicy { OldDataPolicy(now: Int64(time(nil))) }
 
     private var requestFile: String { input.ownDirectory + "/keep-old" }
+    /// Exists from an ordered clone until the server is next started.
+    private var pendingFile: String { input.ownDirectory + "/keep-old-pending" }
 
     /// The `--keep-old` period of a clone. It outlasts a failed attempt, which the agent repeats without it. Permission to delete (0)
-    /// outlasts only an attempt that began.
+    /// outlasts only an attempt that began, and a period shorter than the default ends with the next start of the server.
     func keepSeconds(requested: UInt64?, after former: JobMarker?) throws(BastionError) -> UInt64? {
         if let requested { return requested }
-        let remembered: UInt64? = try DurableFiles.read(requestFile).flatMap { UInt64($0) }
-        return remembered != 0 || (former?.kind == .clone && former?.isComplete == false) ? remembered : nil
+        guard let remembered = try DurableFiles.read(requestFile).flatMap({ UInt64($0) }) else { return nil }
+        if remembered == 0 { return former?.kind == .clone && former?.isComplete == false ? 0 : nil }
+        return remembered >= Quarantine.defaultKeepSeconds || DurableFiles.exists(pendingFile) ? remembered : nil
     }
 
     func remember(keepSeconds: UInt64?) throws(BastionError) {
-        if let keepSeconds { try DurableFiles.write("\(keepSeconds)", to: requestFile) } else { try DurableFiles.remove(requestFile) }
+        guard let keepSeconds else {
+            try DurableFiles.remove(requestFile)
+            return try endOrderedClone()
+        }
+        try DurableFiles.write("\(keepSeconds)", to: requestFile)
+        try DurableFiles.write("", to: pendingFile)
+    }
+
+    /// A later clone is not a retry of the ordered one.
+    func endOrderedClone() throws(BastionError) {
+        if DurableFiles.exists(pendingFile) { try DurableFiles.remove(pendingFile) }
     }
 
     /// Moves the data directory aside, and returns its new path.
