@@ -116,7 +116,8 @@ final class CloneWatcher: Sendable {
     private func checkSpace(_ total: UInt64, alreadyCopied: UInt64) throws(BastionError) {
         let needed = CopySpace.neededBytes(forCopyOf: total) - min(total, alreadyCopied)
         let directory = DurableFiles.parent(of: job.target)
-        guard let free = DurableFiles.freeBytes(on: [directory] + job.disks.map(\.place.path)), free < needed else { return }
+        let tablespaces: [String] = job.disks.filter { $0.place.name != "pg_wal" }.map(\.place.path)
+        guard let free = DurableFiles.freeBytes(on: [directory] + tablespaces), free < needed else { return }
         announcedBytes.withLock { $0 = total }
         throw BastionError(
             .preconditionFailed, "could not clone: not enough free space in \"\(directory)\"",
