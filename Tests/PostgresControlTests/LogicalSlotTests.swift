@@ -7,6 +7,18 @@ import Waiting
 
 /// AG26 with real servers: a copied slot goes on where its consumer was.
 struct LogicalSlotTests {
+    @Test func `a slot file of PostgreSQL 18 loses its synced flag and gets a new checksum (AG26)`() throws {
+        let hex: [String] = [
+            "a11c050158f7140f05000000b800000073000000000000000000000000000000000000000000000000000000000000000000",
+            "000000000000000000000000000000000000000000000000000000000000050000000000000000000000f102000028000003",
+            "000000000000000000000000d803000300000000000000000000000000746573745f6465636f64696e670000000000000000",
+            "0000000000000000000000000000000000000000000000000000000000000000000000000000000000000001010000000000",
+        ]
+        let file: SlotFile = try #require(SlotFile.bytes(hex: hex.joined()).flatMap { SlotFile($0) })
+        #expect(file.isSynced && !file.unsynced.isSynced && file.unsynced.isFailover)
+        #expect(Array(file.unsynced.bytes[4..<8]) == [0x90, 0xDB, 0x17, 0x67])
+    }
+
     @Test func `the file of a slot says where its snapshot lies`() throws {
         var bytes = [UInt8](repeating: 0, count: 200)
         bytes.replaceSubrange(0..<4, with: [0xA1, 0x1C, 0x05, 0x01])
