@@ -14,6 +14,7 @@ package final class RaftSafetyChecker {
     private var applied: [Int: LogIndex] = [:]
     private var ledTerm: [Int: Term] = [:]
     private var ledLast: [Int: LogIndex] = [:]
+    private var ledCommit: [Int: (index: LogIndex, membership: Membership)] = [:]
 
     func started(_ machine: Int, _ node: BastionNode?) {
         applied[machine] = node?.raft.appliedIndex ?? .zero
@@ -34,6 +35,7 @@ package final class RaftSafetyChecker {
         if ledTerm[machine] == raft.term {
             // CH2: leader append-only.
             if let last = ledLast[machine], raft.lastIndex < last { sim.violate("CH2", "leader \(member.short) shortened its log") }
+            if let before = ledCommit[machine], raft.commitIndex > before.index { judgeCommit(raft, earlier: before.membership, sim) }
         } else {
             ledTerm[machine] = raft.term
             if let other = leaders[raft.term], other != member {
@@ -43,6 +45,20 @@ package final class RaftSafetyChecker {
             judgeCompleteness(raft, sim)
         }
         ledLast[machine] = raft.lastIndex
+        ledCommit[machine] = (raft.commitIndex, raft.membership)
+    }
+
+    /// RA1: a leader commits an entry of its own term that is on the disks of a majority. The step may have changed the voters.
+    private func judgeCommit(_ raft: RaftNode, earlier: Membership, _ sim: Simulation) {
+        guard let term = raft.term(at: raft.commitIndex) else { return }
+        if term != raft.term { return sim.violate("RA1", "the leader of term \(raft.term) commits an entry of term \(term)") }
+        let isStored = [earlier, raft.membership].contains { membership in
+            let holders = membership.voters.count {
+                sim.machine(MemberID(rawValue: $0.rawValue))?.disk.holds(raft.commitIndex, term: term) == true
+            }
+            return holders * 2 > membership.voters.count
+        }
+        if !isStored { sim.violate("RA1", "entry \(raft.commitIndex) is committed, and no majority has stored it") }
     }
 
     /// CH4: a leader's log has every committed entry.

@@ -19,6 +19,7 @@ package final class SimChecks {
     package let timelines = TimelineChecker()
     package let parts = PartChecker()
     package let proxies = ProxyChecker()
+    let messages = MessageChecker()
     private let features = FeatureChecker()
     /// The state of the highest index that anybody applied.
     package private(set) var newestState = ClusterState()
@@ -45,7 +46,10 @@ package final class SimChecks {
         guard advanced, !machine.isGhost else { return }
         if node.raft.appliedIndex > newestIndex {
             newestIndex = node.raft.appliedIndex
+            let before = newestState
             newestState = node.state
+            if newestState.lastToken > before.lastToken { writers.assigned(newestState.lastToken, sim) }
+            if newestState.synchronous.rules.first != before.synchronous.rules.first { commits.rulesDropped(sim) }
             timelines.applied(newestState, sim)
             parts.applied(newestState, sim)
             features.applied(newestState, sim)
@@ -77,6 +81,14 @@ package final class WriterChecker {
         writer = machine.index
     }
 
+    /// LE8: a token is assigned only after the servers of all earlier ones have stopped.
+    func assigned(_ token: FencingToken, _ sim: Simulation) {
+        for machine in sim.machines where !isOff && !machine.isSuspended {
+            guard let server = machine.postgres.server, server.phase == .primary, let old = server.token, old < token else { continue }
+            sim.violate("LE8", "token \(token) is assigned while \(machine.name) is writable under \(old)")
+        }
+    }
+
     func ended(_ machine: Int) { if writer == machine { writer = nil } }
 
     /// After a suspended machine woke up and its guard ran.
@@ -93,11 +105,14 @@ package final class CommitChecker {
     /// Rows acknowledged under protection, with when and where.
     private var protected: [UInt64: (at: Int64, on: NodeName)] = [:]
     private var acknowledgedRows: Set<UInt64> = []
+    /// Acknowledged in any mode, and not lost by a failover that recorded a loss.
+    private var surviving: Set<UInt64> = []
     package var acknowledgedCount: Int { acknowledgedRows.count }
     package var protectedCount: Int { protected.count }
 
-    func acknowledged(_ row: UInt64, on machine: SimMachine, _ sim: Simulation) {
+    func acknowledged(_ row: UInt64, end: UInt64, on machine: SimMachine, _ sim: Simulation) {
         acknowledgedRows.insert(row)
+        surviving.insert(row)
         let synchronous = sim.checks.newestState.synchronous
         guard let server = machine.postgres.server else { return }
         let isCurrent = server.token == sim.checks.newestState.primary?.token
@@ -108,16 +123,49 @@ package final class CommitChecker {
         // A server that should be gone (AS1 broken) and never waited for standbys promised nothing.
         guard isCurrent || server.names.required > 0 else { return }
         protected[row] = (sim.now, machine.name)
+        let isConfirmed = synchronous.rules.contains { rule in
+            rule.required
+                <= server.downstreams.count { stream in
+                    stream.confirmed >= end && rule.members.contains { $0.node == stream.downstream.machine.name }
+                }
+        }
+        if isCurrent, !isConfirmed { sim.violate("SE2", "\(machine.name) acknowledged row \(row) under none of the synchronous rules") }
+    }
+
+    /// SE2: the rules that remain still describe where the last protected commit is, unless a failover recorded a loss.
+    func rulesDropped(_ sim: Simulation) {
+        let state = sim.checks.newestState
+        guard let row = protected.max(by: { ($0.value.at, $0.key) < ($1.value.at, $1.key) })?.key, !state.synchronous.rules.isEmpty,
+            state.certificates.last?.provenZero != false, !sim.marks.contains("volume reverted")
+        else { return }
+        let isCovered = state.synchronous.rules.contains { rule in
+            rule.required <= rule.members.count { sim.machine($0.node)?.postgres.files.records.lastIndex { $0.row == row } != nil }
+        }
+        if !isCovered { sim.violate("SE2", "row \(row) obeys none of the synchronous rules that remain") }
+    }
+
+    /// PR4: a server has been promoted; if it lacks an acknowledged row, its failover must not claim that nothing was lost.
+    func promoted(_ machine: SimMachine, token: FencingToken?, _ sim: Simulation) {
+        let lost = surviving.subtracting(machine.postgres.files.records.compactMap(\.row))
+        surviving.subtract(lost)
+        guard let row = lost.min(), !sim.plan.breaksClocks else { return }
+        sim.mark("loss recorded")
+        guard sim.checks.newestState.certificates.last(where: { $0.newToken == token })?.provenZero == true else { return }
+        sim.violate("PR4", "the failover to \(machine.name) is recorded as lossless, and row \(row) is missing")
     }
 
     func wasAcknowledged(_ row: UInt64) -> Bool { acknowledgedRows.contains(row) }
 
-    func giveUp(rows: [UInt64]) { for row in rows { protected[row] = nil } }
+    func giveUp(rows: [UInt64]) {
+        for row in rows { protected[row] = nil }
+        surviving.subtract(rows)
+    }
 
     /// An operator accepted this node's data as what counts: what it lacks is given up.
     func accepted(_ files: SimFiles) {
         let rows = Set(files.records.compactMap(\.row))
         protected = protected.filter { rows.contains($0.key) }
+        surviving.formIntersection(rows)
     }
 
     /// A server became writable: its WAL is the history that survives.
@@ -171,6 +219,11 @@ package final class PartChecker {
 
 /// CH12: a proxy never connects a session to a server of an older epoch than it has applied.
 package final class ProxyChecker {
+    func routed(_ machine: SimMachine, to node: NodeName?, _ sim: Simulation) {
+        guard let node, let applied = machine.daemon.look({ $0.state.primary?.node }) ?? nil, applied != node else { return }
+        sim.violate("CH12", "the proxy of \(machine.name) routes to \(node), and its primary is \(applied)")
+    }
+
     func connected(_ machine: SimMachine, to server: SimServer, epoch: FencingToken, _ sim: Simulation) {
         if machine.isGhost { sim.violate("B8", "\(machine.name) routes by the state of the lost cluster") }
         guard let applied = machine.daemon.look({ $0.state.primary }) ?? nil, applied.phase == .serving else { return }

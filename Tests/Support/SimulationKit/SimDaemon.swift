@@ -66,6 +66,7 @@ package final class SimDaemon {
         let known = sim.machines.compactMap { $0.disk.progress.logIndexes[machine.memberID] }.max() ?? 0
         if known > node?.raft.lastIndex.rawValue ?? 0 { sim.violate("ST12", "\(machine.name) would be taken for an older copy") }
         sim.checks.raft.started(machine.index, node)
+        if let node { sim.checks.messages.started(machine, node.raft) }
         (route, guardStatus, replies, isStarting, isConnected) = (RoutingTable(), nil, [:], false, false)
         (observeInterval, workerBusyUntil, progress) = (seconds(1), 0, nil)
         (alarm, isWatching) = (nil, false)
@@ -133,6 +134,7 @@ package final class SimDaemon {
         sim.note(UInt64(machine.index) << 32 | UInt64(effects.count))
         sim.note(UInt64(sim.now))
         observeProgress()
+        if case .message(_, let message) = input { sim.checks.messages.received(message, on: machine, effects: effects) }
         for effect in effects { perform(effect) }
         setAlarm()
     }
@@ -239,6 +241,7 @@ package final class SimDaemon {
         case .virtualAddress(let order): machine.address.obey(order)
         case .route(let table):
             route = table
+            sim.checks.proxies.routed(machine, to: table.primary?.node, sim)
             machine.client.routeChanged(table)
         case .log(let event):
             sim.tell(
@@ -398,6 +401,7 @@ package final class SimDaemon {
 extension Simulation {
     /// Messages go through the shipped codec when the plan says so.
     func send(_ message: PeerMessage, from: SimMachine, to member: MemberID) {
+        checks.messages.sent(message, by: from)
         guard let target = machine(member) else { return }
         let sender = from.memberID
         var carried = message

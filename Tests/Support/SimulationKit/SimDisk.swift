@@ -23,6 +23,13 @@ final class SimDisk {
         return DurableState(hardState: hardState, snapshot: snapshot, entries: entries.filter { $0.index > first })
     }
 
+    /// Of the durable log.
+    var lastIndex: LogIndex { max(entries.last?.index ?? .zero, snapshot?.index ?? .zero) }
+
+    func holds(_ index: LogIndex, term: Term?) -> Bool {
+        index <= snapshot?.index ?? .zero || entries.last { $0.index == index }.map { $0.term == term } ?? false
+    }
+
     /// When a write asked for at `now` that takes `duration` is durable.
     func finish(now: Int64, duration: Int64) -> Int64 {
         busyUntil = max(busyUntil, now) + duration

@@ -20,6 +20,10 @@ package final class SimFaults {
         next()
     }
 
+    func reached(_ moment: SimPlan.Moment, on machine: SimMachine) {
+        if isActive, sim.plan.moments.contains(moment) { features.reached(moment, on: machine) }
+    }
+
     private func next() {
         sim.after(random.time(sim.plan.faultInterval)) { [self] in
             guard isActive else { return }

@@ -8,6 +8,8 @@ final class SimFeatureFaults {
     private var random: SimRandom
     private var isActive = true
     private var revertedMachine: SimMachine?
+    private var timedFaultsLeft = 4
+    private var lagEndsAt: Int64 = 0
     /// Limit: beyond the margin of the WAL gap nothing is promised to a consumer.
     private var bulkBytesLeft: UInt64 = 100 << 20
 
@@ -21,7 +23,7 @@ final class SimFeatureFaults {
         case .reseed:
             let keepOld = random.pick([nil, 0, 0, 3600] as [UInt64?]) ?? nil
             sim.operators?.ask(.reinitialize(node: machine.name, from: nil, method: .basebackup, keepOldSeconds: keepOld))
-        case .revertData: revertData(of: random.chance(0.5) ? sim.primary ?? machine : machine)
+        case .revertData: revertData(of: random.chance(0.5) ? sim.primary ?? machine : machine, after: random.time(2000...7000))
         case .compactLog: for machine in sim.machines where machine.daemon.isAtWork { machine.daemon.request(.snapshot) { _ in } }
         case .bulkLoad:
             let bytes = min(bulkBytesLeft, UInt64(random.int(1...80)) << 20)
@@ -35,8 +37,56 @@ final class SimFeatureFaults {
             sim.after(random.time(1000...10_000)) { machine.postgres.promotionObstacle = nil }
         case .upgrade: upgrade(sim.machines.first { $0.programLevel < FeatureLevel.supported })
         case .finalizeUpgrade: sim.operators?.ask(.finalizeUpgrade)
+        case .slowNetwork:
+            (sim.network.weather.tailRate, sim.network.weather.tail) = (0.5, 50...random.real(200...1500))
+            sim.after(random.time(1000...4000)) { [self] in if isActive { sim.network.weather = sim.plan.weather } }
+        case .lagThenLose: lagThenLosePrimary()
         default: break
         }
+    }
+
+    func reached(_ moment: SimPlan.Moment, on machine: SimMachine) {
+        guard timedFaultsLeft > 0, random.chance(moment == .leaseRequested ? 0.1 : 0.6) else { return }
+        timedFaultsLeft -= 1
+        let faults: [SimPlan.Fault] = [.crash, .crash, .killServer, .killDaemon, .oneWay, .isolateLeader, .isolatePrimary, .failover]
+        sim.after(random.time(moment == .slotsCopied ? 100...900 : 0...20)) { [self] in
+            guard isActive, let fault = random.pick(faults) else { return }
+            sim.faults?.inject(fault, moment == .slotsCopied ? sim.primary ?? machine : machine)
+        }
+    }
+
+    /// Replicas are nearly always level, and then any of them is a good choice. Here one falls behind; the others may fall silent or lose
+    /// their latest WAL; and then the primary goes, at once or while the synchronous set changes.
+    private func lagThenLosePrimary() {
+        guard sim.now >= lagEndsAt, let primary = sim.primary,
+            let lagging = random.pick(sim.machines.filter { $0 !== primary && $0.postgres.isStreaming })
+        else { return }
+        lagEndsAt = sim.now + random.time(7000...12_000)
+        lagging.postgres.streamStalledUntil = lagEndsAt
+        let others = sim.machines.filter { $0 !== primary && $0 !== lagging && $0.kind == .data }
+        var delay = random.time(200...1500)
+        if random.chance(0.25), let holder = others.first, revertedMachine == nil {
+            delay = random.time(2000...3500)
+            revertData(of: holder, after: delay)
+        } else if random.chance(0.6) {
+            sim.after(delay) { [self] in for other in others where isActive { silence(other.postgres) } }
+            if random.chance(0.5) { delay += random.time(3500...5000) }
+        }
+        sim.after(delay + random.time(0...300)) { [self] in if isActive { lose(primary, lagging: lagging) } }
+    }
+
+    private func silence(_ postgres: SimPostgres) {
+        if let stream = postgres.server?.upstream { postgres.close(stream) }
+        postgres.freeze()
+        sim.after(random.time(8000...14_000)) { if !postgres.machine.isSuspended { postgres.thaw() } }
+    }
+
+    private func lose(_ primary: SimMachine, lagging: SimMachine) {
+        guard let fault = random.pick([.crash, .crash, .isolatePrimary, .suspend, .killServer, .switchover] as [SimPlan.Fault]) else {
+            return
+        }
+        guard fault == .switchover else { return sim.faults?.inject(fault, primary) ?? () }
+        sim.operators?.ask(.switchover(to: lagging.name, maxLagBytes: nil, maxTransactionSeconds: nil))
     }
 
     /// The operator corrects what no node can: broken files and small disks.
@@ -45,6 +95,7 @@ final class SimFeatureFaults {
         sim.consumer?.pausedUntil = 0
         for machine in sim.machines {
             machine.postgres.promotionObstacle = nil
+            machine.postgres.streamStalledUntil = 0
             machine.postgres.volume?.capacity = 100 * SimVolume.dataBytes
         }
         if revertedMachine != nil { followHints() }
@@ -70,12 +121,12 @@ final class SimFeatureFaults {
 
     /// SE12: one data volume in a run comes back as an older snapshot. The commits beyond the last position that the node has recorded
     /// for itself are not promised (docs/guarantees.md, "Not promised").
-    private func revertData(of machine: SimMachine) {
+    private func revertData(of machine: SimMachine, after delay: Int64) {
         let files = machine.postgres.files
         guard revertedMachine == nil, machine.isUp, files.isPresent, files.marker == nil else { return }
         revertedMachine = machine
         let revert = machine.snapshotData()
-        sim.after(random.time(2000...7000)) { [self] in
+        sim.after(delay) { [self] in
             guard isActive, machine.isUp, machine.postgres.files.dataID == files.dataID else { return }
             machine.crash()
             let recorded = machine.disk.progress.positions[machine.name].flatMap { $0.dataID == files.dataID ? $0.position.lsn : nil }

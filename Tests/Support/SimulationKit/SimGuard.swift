@@ -79,9 +79,14 @@ package final class SimGuard {
         isFeeding = true
         defer { isFeeding = false }
         while !pending.isEmpty {
-            let before = core?.status.state
+            let (before, wereGone) = (core?.status.state, core?.status.allProcessesGone)
             let effects = core?.step(pending.removeFirst(), now: machine.stamp) ?? []
             if let broken = core?.brokenInvariant(at: machine.stamp) { sim.violate("guard", "\(machine.name): \(broken)") }
+            if wereGone == false, core?.status.allProcessesGone == true, !machine.postgres.hasPostmaster,
+                machine.postgres.sweep(kill: false) > 0
+            {
+                sim.violate("LE11", "the guard of \(machine.name) reports that all processes are gone, and some are left")
+            }
             if let status = core?.status, status.state != before {
                 sim.tell(
                     "\(machine.name) guard \(status.state.rawValue) token \(status.token?.description ?? "none") \(status.fenceReason ?? "")"

@@ -1,6 +1,7 @@
 import ClusterModel
 import FailoverCore
 import NodeCore
+import RaftCore
 
 /// The swarm: each seed draws every feature independently, on top of the faults of `basic`.
 extension SimPlan {
@@ -10,6 +11,7 @@ extension SimPlan {
         plan.drawMembers(&random)
         plan.drawStorage(&random)
         plan.drawOperations(&random)
+        plan.drawTiming(&random)
         return plan
     }
 
@@ -42,7 +44,7 @@ extension SimPlan {
         hasConsumer = true
         faults += [.bulkLoad, .pauseConsumer].filter { _ in random.chance(0.5) } + [.isolatePrimary, .failover, .switchover]
         // Replicas restart for their copies once the slot is 30 s old.
-        if random.chance(0.7) { warmUpTime = seconds(36) }
+        if random.chance(0.7) { warmUpTime = seconds(random.real(26...36)) }
     }
 
     private mutating func drawOperations(_ random: inout SimRandom) {
@@ -53,6 +55,16 @@ extension SimPlan {
         }
         if random.chance(0.25) { faults.append(.schedule) }
         if random.chance(0.2) { faults.append(.breakReadiness) }
+    }
+
+    private mutating func drawTiming(_ random: inout SimRandom) {
+        if random.chance(0.5) { moments = Set(Moment.allCases.filter { _ in random.chance(0.35) }) }
+        if hasConsumer, random.chance(0.5) { moments.insert(.slotsCopied) }
+        // Several times, so that it is drawn among many faults.
+        if nodes >= 2, random.chance(0.4) { faults += Array(repeating: .lagThenLose, count: 1 + faults.count / 3) }
+        if random.chance(0.3) { faults += [.slowNetwork, .slowNetwork] }
+        if random.chance(0.15) { replayLag = 50...random.real(200...1500) }
+        if random.chance(0.25) { settings.raft.maxAppendEntries = 1 }
     }
 
     /// The features that this plan uses, for the swarm's check of its own coverage.

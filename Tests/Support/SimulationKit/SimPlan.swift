@@ -10,12 +10,16 @@ package struct SimPlan: Sendable {
         case failover, switchover, pause, transfer, removeNode, stopDaemon, reinitialize
         case drain, fence, restartServer, takeHold, cancel
         case tag, reseed, revertData, compactLog, bulkLoad, pauseConsumer, schedule, breakReadiness, upgrade, finalizeUpgrade
+        case slowNetwork, lagThenLose
 
         /// Drawn apart from the others, so that the seeds of named regressions stay what they were.
         static let orders: [Fault] = [.drain, .fence, .restartServer, .takeHold, .cancel]
         /// Drawn with their features, by `swarm`.
         static let ofFeatures: [Fault] = Array(allCases.drop { $0 != .tag })
     }
+
+    /// A point of the protocol at which a fault does the most harm.
+    package enum Moment: Sendable, CaseIterable { case voted, leaseRequested, pledged, promoted, synchronousChange, slotsCopied }
 
     package struct Disk: Sendable {
         /// Its size, in copies of the data.
@@ -36,6 +40,7 @@ package struct SimPlan: Sendable {
     package var answerTime: ClosedRange<Double> = 40...150
     package var promotionTime: ClosedRange<Double> = 20...120
     package var replayLag: ClosedRange<Double> = 0.5...8
+    var replaysSlowly: Bool { replayLag.upperBound > 100 }
     package var clientInterval: ClosedRange<Double> = 30...80
     package var startFailureRate = 0.0
     package var actionFailureRate = 0.0
@@ -64,6 +69,8 @@ package struct SimPlan: Sendable {
     /// Between the moment the cluster is complete and the first fault.
     package var warmUpTime: Int64 = 0
     package var faults: [Fault] = []
+    /// The moments at which further faults are injected.
+    package var moments: Set<Moment> = []
     /// Between two faults, in milliseconds.
     package var faultInterval: ClosedRange<Double> = 500...4000
     /// How long faults go on once the cluster is complete.

@@ -72,6 +72,7 @@ extension SimPostgres {
         case .copySlots(let endpoint, let names):
             guard server == nil, let source = source(endpoint) else { return failed("the server runs") }
             logicalSlots.copy(names, from: source)
+            sim.faults?.reached(.slotsCopied, on: machine)
         case .ensureSlots(let keep, let drop):
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             files.memberSlots = files.memberSlots.subtracting(drop).union(keep)
@@ -120,6 +121,7 @@ extension SimPostgres {
         server.namesGeneration += 1
         let generation = server.namesGeneration
         if server.names.text != settings.synchronousStandbyNames {
+            if server.phase == .primary { sim.faults?.reached(.synchronousChange, on: machine) }
             sim.after(sim.random.time(1...990), on: server.process) { [self] in
                 guard self.server === server, server.namesGeneration == generation else { return }
                 server.names = SimSyncNames(settings.synchronousStandbyNames)
@@ -140,7 +142,7 @@ extension SimPostgres {
         // The receiver flushes what it wrote when it ends.
         files.flushed = files.records.count
         server.received = server.received == nil ? nil : files.flushedEnd
-        server.replayed = max(server.replayed, files.flushedEnd)
+        if !sim.plan.replaysSlowly { server.replayed = max(server.replayed, files.flushedEnd) }
         return .stoppedReceiving(
             ReceivedPosition(
                 timeline: TimelineID(files.timeline), lsn: LSN(files.end), replayed: LSN(server.replayed), history: files.history))

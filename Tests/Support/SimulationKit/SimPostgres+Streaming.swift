@@ -38,7 +38,7 @@ extension SimPostgres {
         }
         while let first = server.commits.first, first.end <= bound {
             server.commits.removeFirst()
-            sim.checks.commits.acknowledged(first.row, on: machine, sim)
+            sim.checks.commits.acknowledged(first.row, end: first.end, on: machine, sim)
             if first.session.isOpen { first.session.client.acknowledged(first.row, in: first.session) }
         }
     }
@@ -51,7 +51,8 @@ extension SimPostgres {
 
     private func pump(_ stream: SimStream) {
         guard stream.isOpen, server === stream.sender, stream.sent < files.flushed else { return }
-        guard let delay = sim.network.streamDelay(machine.index, stream.downstream.machine.index),
+        guard sim.now >= stream.downstream.streamStalledUntil,
+            let delay = sim.network.streamDelay(machine.index, stream.downstream.machine.index),
             sim.network.isOpen(stream.downstream.machine.index, machine.index)
         else {
             return retry(stream)
@@ -167,6 +168,7 @@ extension SimPostgres {
         }
         let stream = SimStream(
             from: source, sender, to: self, server, name: settings.applicationName, sent: start, confirmed: files.flushedEnd, now: sim.now)
+        sim.checks.messages.streams(machine, from: sender)
         server.upstream = stream
         server.received = files.flushedEnd
         sender.downstreams.append(stream)

@@ -26,6 +26,8 @@ package final class SimPostgres {
     /// The WAL disk does not answer until then.
     package var stalledUntil: Int64 = 0
     private var stalledSince: Int64 = 0
+    /// No WAL is sent to this replica until then.
+    var streamStalledUntil: Int64 = 0
 
     init(_ machine: SimMachine) { self.machine = machine }
 
@@ -277,6 +279,8 @@ package final class SimPostgres {
             sim.tell("\(machine.name) promoted to timeline \(new) at \(LSN(files.end))")
             sim.checks.timelines.promoted(machine, to: new, token: server.token, sim)
             becameWritable(server)
+            sim.checks.commits.promoted(machine, token: server.token, sim)
+            sim.faults?.reached(.promoted, on: machine)
         }
     }
 

@@ -21,7 +21,10 @@ package struct SimRun: Sendable {
     /// CH13: how long everything may take to be well again.
     package static let recoveryLimit = seconds(60)
 
-    package static func swarm(_ seed: UInt64, isTold: Bool = false) -> Outcome { run(.swarm(seed), isTold: isTold) }
+    /// One seed in 25 also loses every Raft directory, and restores the cluster from a backup.
+    package static func swarm(_ seed: UInt64, isTold: Bool = false) -> Outcome {
+        seed % 25 == 24 ? restored(seed, isTold: isTold) : run(.swarm(seed), isTold: isTold)
+    }
 
     package static func run(_ plan: SimPlan, isTold: Bool = false) -> Outcome {
         let sim = Simulation(plan, isTold: isTold)

@@ -46,6 +46,7 @@ final class SimVolume {
     /// The copy is complete, and is about to replace the files.
     func finishClone(keepOldSeconds: UInt64?) {
         for step in remainingSteps { execute(step, keepOldSeconds: keepOldSeconds) }
+        sim.after(seconds(1), on: postgres.machine.daemon.process) { [self] in deleteExpiredData() }
     }
 
     private func facts(keepOldSeconds: UInt64?, sourceAnswers: Bool) -> ReseedFacts {
@@ -84,7 +85,7 @@ final class SimVolume {
 
     private func deleteExpiredData() {
         let policy = OldDataPolicy(now: now)
-        let isDiskLow = usedBytes + SimVolume.dataBytes / 2 > capacity
+        let isDiskLow = usedBytes + SimVolume.dataBytes / 2 >= capacity
         deleteOldData { policy.deletionReason(for: $0, defaultRetentionDays: 7, isDiskLow: isDiskLow) != nil }
     }
 
