@@ -22,7 +22,6 @@ final class MessageChecker {
     private var answeredAt: [Int: [ServerID: Int64]] = [:]
     private var requestSentAt: [Renewal: ClockStamp] = [:]
     private var requestArrivedAt: [Renewal: Int64] = [:]
-    private var pledges: [Int: FencingToken] = [:]
 
     func started(_ machine: SimMachine, _ raft: RaftNode) {
         guard let vote = votes[Ballot(voter: machine.memberID, term: raft.term)], raft.vote != vote else { return }
@@ -61,10 +60,10 @@ final class MessageChecker {
         }
     }
 
-    /// SE3: a replica has begun to stream from a server.
-    func streams(_ replica: SimMachine, from server: SimServer) {
-        guard server.phase == .primary, let token = server.token, let ballot = pledges[replica.index], token < ballot else { return }
-        replica.sim.violate("SE3", "\(replica.name) pledged \(ballot), and streams from the primary of token \(token)")
+    /// SE3: a node points its server at the primary that it knows.
+    func follows(_ replica: SimMachine) {
+        guard let token = replica.daemon.look({ $0.state.primary?.token }) ?? nil, token < replica.disk.pledge else { return }
+        replica.sim.violate("SE3", "\(replica.name) pledged \(replica.disk.pledge), and follows the primary of token \(token)")
     }
 
     private func check(_ message: RaftMessage, of machine: SimMachine) {
@@ -91,7 +90,7 @@ final class MessageChecker {
 
     private func check(_ pledge: Pledge, of machine: SimMachine) {
         let postgres = machine.postgres
-        pledges[machine.index] = max(pledges[machine.index] ?? .never, pledge.ballot)
+        if machine.disk.pledge < pledge.ballot { machine.sim.violate("SE3", "\(machine.name) pledges before that is durable") }
         if postgres.isStreaming { machine.sim.violate("SE3", "\(machine.name) pledges while it streams") }
         if pledge.position.lsn.rawValue < postgres.files.flushedEnd {
             machine.sim.violate("SE3", "\(machine.name) pledges \(pledge.position.lsn), and has flushed \(LSN(postgres.files.flushedEnd))")

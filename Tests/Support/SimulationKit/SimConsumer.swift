@@ -86,14 +86,15 @@ final class SimConsumer {
     }
 
     private func read(from postgres: SimPostgres) {
-        let records = postgres.files.records[cursor..<postgres.files.flushed]
-        cursor = postgres.files.flushed
+        let end = max(cursor, postgres.files.flushed - (sim.faults?.isActive == true ? sim.plan.consumerLag : 0))
+        let records = postgres.files.records[cursor..<end]
+        cursor = end
         var missed: [UInt64] = []
         for record in records {
             guard let row = record.row else { continue }
             if record.end > position { received.insert(row) } else if !received.contains(row) { missed.append(row) }
         }
-        position = max(position, postgres.files.flushedEnd)
+        position = max(position, records.last?.end ?? 0)
         postgres.logicalSlots.advance(SimConsumer.slotName, to: position)
         guard !missed.isEmpty else { return }
         sim.tell("the consumer skips \(missed.count) rows on \(postgres.machine.name)")

@@ -271,6 +271,7 @@ package final class SimDaemon {
 
     private func act(_ id: UInt64, _ action: PostgresAction) {
         if action == .awaitPromotion { return awaitPromotion(id, until: sim.now + seconds(1)) }
+        if case .applySettings(let settings) = action, settings.upstream != nil { sim.checks.messages.follows(machine) }
         let start = max(sim.now, workerBusyUntil)
         let duration = machine.postgres.duration(of: action)
         workerBusyUntil = start + duration

@@ -41,6 +41,8 @@ final class SimFeatureFaults {
             (sim.network.weather.tailRate, sim.network.weather.tail) = (0.5, 50...random.real(200...1500))
             sim.after(random.time(1000...4000)) { [self] in if isActive { sim.network.weather = sim.plan.weather } }
         case .lagThenLose: lagThenLosePrimary()
+        case .isolateThenFailover: isolateThenFailOver()
+        case .outrunReplicas: outrunReplicas()
         default: break
         }
     }
@@ -73,6 +75,25 @@ final class SimFeatureFaults {
             if random.chance(0.5) { delay += random.time(3500...5000) }
         }
         sim.after(delay + random.time(0...300)) { [self] in if isActive { lose(primary, lagging: lagging) } }
+    }
+
+    /// An operator replaces a primary that cannot hear of it, and that may keep running under a restart hold.
+    private func isolateThenFailOver() {
+        guard let primary = sim.primary else { return }
+        if random.chance(0.5) { primary.daemon.request(.takeHold(seconds: random.real(6...10))) { _ in } }
+        sim.after(random.time(200...600)) { [self] in
+            guard isActive else { return }
+            sim.faults?.inject(.mutePrimary, primary)
+            sim.after(random.time(0...1000)) { [self] in sim.operators?.ask(.failover(to: nil, allowDataLossBytes: nil)) }
+        }
+    }
+
+    /// The consumer reads a bulk load that no replica receives, and the primary is lost.
+    private func outrunReplicas() {
+        guard let primary = sim.primary else { return }
+        for machine in sim.machines { machine.postgres.streamStalledUntil = max(machine.postgres.streamStalledUntil, sim.now + seconds(2)) }
+        inject(.bulkLoad, primary)
+        sim.after(random.time(200...1800)) { [self] in if isActive { sim.faults?.inject(.crash, primary) } }
     }
 
     private func silence(_ postgres: SimPostgres) {

@@ -64,7 +64,10 @@ final class SimLogicalSlots {
         ledger = plan.ledger
         for action in plan.actions {
             switch action {
-            case .advance(let slot, let position): advance(slot.name, to: position.rawValue)
+            case .advance(let slot, let position):
+                if !postgres.sim.random.chance(postgres.sim.faults?.isActive == true ? postgres.sim.plan.slotAdvanceFailureRate : 0) {
+                    advance(slot.name, to: position.rawValue)
+                }
             case .drop(let name): drop(name)
             }
         }

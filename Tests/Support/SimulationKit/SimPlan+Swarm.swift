@@ -65,6 +65,10 @@ extension SimPlan {
         if random.chance(0.3) { faults += [.slowNetwork, .slowNetwork] }
         if random.chance(0.15) { replayLag = 50...random.real(200...1500) }
         if random.chance(0.25) { settings.raft.maxAppendEntries = 1 }
+        if nodes >= 3, random.chance(0.15) { faults += [.isolateThenFailover, .isolateThenFailover] }
+        guard hasConsumer else { return }
+        if random.chance(0.3) { consumerLag = random.int(200...800) } else if nodes >= 2 { faults += [.outrunReplicas, .outrunReplicas] }
+        if random.chance(0.4) { slotAdvanceFailureRate = 0.8 }
     }
 
     /// The features that this plan uses, for the swarm's check of its own coverage.

@@ -10,7 +10,7 @@ package struct SimPlan: Sendable {
         case failover, switchover, pause, transfer, removeNode, stopDaemon, reinitialize
         case drain, fence, restartServer, takeHold, cancel
         case tag, reseed, revertData, compactLog, bulkLoad, pauseConsumer, schedule, breakReadiness, upgrade, finalizeUpgrade
-        case slowNetwork, lagThenLose
+        case slowNetwork, lagThenLose, isolateThenFailover, outrunReplicas
 
         /// Drawn apart from the others, so that the seeds of named regressions stay what they were.
         static let orders: [Fault] = [.drain, .fence, .restartServer, .takeHold, .cancel]
@@ -66,6 +66,9 @@ package struct SimPlan: Sendable {
     package var disks: [Disk] = []
     /// A subscription reads a logical slot.
     package var hasConsumer = false
+    /// By how many WAL records the consumer stays behind while faults go on.
+    package var consumerLag = 0
+    package var slotAdvanceFailureRate = 0.0
     /// Between the moment the cluster is complete and the first fault.
     package var warmUpTime: Int64 = 0
     package var faults: [Fault] = []

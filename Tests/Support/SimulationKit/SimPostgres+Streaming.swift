@@ -168,7 +168,6 @@ extension SimPostgres {
         }
         let stream = SimStream(
             from: source, sender, to: self, server, name: settings.applicationName, sent: start, confirmed: files.flushedEnd, now: sim.now)
-        sim.checks.messages.streams(machine, from: sender)
         server.upstream = stream
         server.received = files.flushedEnd
         sender.downstreams.append(stream)
