@@ -69,8 +69,10 @@ package struct StagedDirectory {
                 .preconditionFailed, "could not create \"\(path)\": it exists",
                 hint: "if it is a symbolic link, check that its target exists")
         }
-        try DurableFile.createDirectory(path)
-        do throws(BastionError) { try DurableTree.seal(path, owner: owner) } catch {
+        do throws(BastionError) {
+            try DurableFile.createDirectory(path)
+            try DurableTree.seal(path, owner: owner)
+        } catch {
             rmdir(path)
             throw error
         }
