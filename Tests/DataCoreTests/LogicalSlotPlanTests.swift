@@ -42,6 +42,14 @@ import Testing
         #expect(SlotCoverage.precedes(UInt32.max, 3), "ids begin anew")
     }
 
+    @Test func `readiness ends with WAL of a later timeline, also after a restart (AG26)`() {
+        var state = input(primary: [row("cdc")], replica: [row("cdc")])
+        state.primaryTimeline = 2
+        let stored = SlotLedger(text: plan(state).ledger.text)
+        #expect(stored.unready(walTimeline: 2).isEmpty)
+        #expect(stored.unready(walTimeline: 3) == ["cdc"])
+    }
+
     @Test func `a covered copy is ready before it is advanced, and stops at the replayed position (AG26)`() {
         let plan: LogicalSlotPlan = plan(input(primary: [row("cdc", confirmed: 900)], replica: [row("cdc")]), ledger: "cdc unready\n")
         #expect(plan.actions == [.advance(row("cdc"), to: LSN(500))])
@@ -50,7 +58,7 @@ import Testing
 
     @Test func `a copy without feedback on the primary is recorded as unready (AG26)`() {
         let plan: LogicalSlotPlan = plan(input(primary: [row("cdc")], replica: [row("cdc")], held: nil), ledger: "cdc ready\n")
-        #expect(plan.copies.map(\.state) == [.settling] && plan.ledger.unready == ["cdc"])
+        #expect(plan.copies.map(\.state) == [.settling] && plan.ledger.unready(walTimeline: 1) == ["cdc"])
     }
 
     @Test func `the copy of a dropped slot is dropped, and a replica's own slot stays (AG26)`() {

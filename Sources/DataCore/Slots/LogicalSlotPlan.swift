@@ -19,6 +19,7 @@ package struct LogicalSlotPlan: Sendable {
         package var synchronizesFailoverSlots: Bool = true
         /// Those of `uncopied` whose WAL is on the replica.
         package var slotsWithWAL: Set<String> = []
+        package var primaryTimeline: UInt32?
 
         package init(primary: [SlotRow], replica: [SlotRow], replayed: LSN, heldCatalogXmin: UInt32?, decodesOnReplicas: Bool) {
             self.primary = primary
@@ -48,6 +49,7 @@ package struct LogicalSlotPlan: Sendable {
 
     package init(_ input: Input, ledger previous: SlotLedger, coverage: inout SlotCoverage) {
         ledger = SlotLedger(isReady: previous.isReady.filter { entry in input.replica.contains { $0.name == entry.key } })
+        ledger.timeline = input.primaryTimeline
         for slot in input.primary where slot.isCarried {
             let copy: SlotCopy = plan(slot, input: input, coverage: &coverage)
             copies.append(copy)

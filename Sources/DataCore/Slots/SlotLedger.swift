@@ -2,13 +2,23 @@
 package struct SlotLedger: Sendable, Hashable {
     /// A slot without an entry is not known to be a copy, and is not dropped on the ledger's account.
     package var isReady: [String: Bool]
+    /// The primary's timeline when readiness was last checked.
+    package var timeline: UInt32?
 
     package init(isReady: [String: Bool] = [:]) { self.isReady = isReady }
 
-    package var unready: [String] { isReady.filter { !$0.value }.keys.sorted() }
+    /// The copies that must not survive a promotion. That is all of them once WAL of a later timeline is here: its primary may have
+    /// vacuumed catalog rows that they need before this replica's feedback reached it, which PostgreSQL 14 and 15 do not notice.
+    package func unready(walTimeline: UInt32) -> [String] {
+        let isOutdated: Bool = timeline.map { $0 < walTimeline } ?? false
+        return isReady.filter { isOutdated || !$0.value }.keys.sorted()
+    }
 
-    /// One line per copy: its name, then `ready` or `unready`.
-    package var text: String { isReady.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value ? "ready" : "unready")\n" }.joined() }
+    /// One line per copy: its name, then `ready` or `unready`. The last line is `on timeline N`.
+    package var text: String {
+        let copies: String = isReady.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value ? "ready" : "unready")\n" }.joined()
+        return copies + (timeline.map { "on timeline \($0)\n" } ?? "")
+    }
 }
 
 extension SlotLedger {
@@ -17,6 +27,7 @@ extension SlotLedger {
         for line in text.split(separator: "\n") {
             let words: [Substring] = line.split(separator: " ")
             if words.count == 2 { isReady[String(words[0])] = words[1] == "ready" }
+            if words.count == 3 { timeline = UInt32(words[2]) }
         }
     }
 }

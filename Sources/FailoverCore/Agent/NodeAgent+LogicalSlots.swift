@@ -65,9 +65,9 @@ extension NodeAgent {
         let unready = (memory.slots.copies ?? []).filter { $0.state == .settling }.map(\.name)
         var isCarrying = false
         if case .carrySlots = memory.backgroundJob { isCarrying = true }
-        // After a restart of the daemon or the server, only the adapter's durable record tells which copies are ready.
-        let isUnknown = memory.slots.copies == nil && c.server?.slots.carried.isEmpty == false
-        guard !unready.isEmpty || isCarrying || isUnknown, !memory.slots.isSorted else { return nil }
+        // Only the adapter's durable record tells which copies are still ready, after a restart or WAL from another primary.
+        let hasCopies = c.server?.slots.carried.isEmpty == false
+        guard !unready.isEmpty || isCarrying || hasCopies, !memory.slots.isSorted else { return nil }
         memory.slots.isSorted = true
         return .act(.dropCopies(unready))
     }

@@ -46,6 +46,7 @@ actor LogicalSlotCopies {
         for slot in state.uncopied {
             if let restart = slot.restart, try await hasWAL(from: restart) { state.slotsWithWAL.insert(slot.name) }
         }
+        state.primaryTimeline = tables.first?.value.flatMap { UInt32($0, radix: 16) }
         coverage.look(at: "\(primary) \(tables.first?.value ?? "")")
         let plan: LogicalSlotPlan = LogicalSlotPlan(state, ledger: try loadLedger(), coverage: &coverage)
         try updateLedger { $0 = plan.ledger }
@@ -119,7 +120,7 @@ actor LogicalSlotCopies {
             purpose: "terminate the sessions that advance slots")
         var failure: BastionError?
         var unready: [String] = names
-        do { unready += try loadLedger().unready } catch { failure = error }
+        do { unready += try loadLedger().unready(walTimeline: try newestWALTimeline()) } catch { failure = error }
         // PostgreSQL refuses to drop a slot that it synchronizes. Each other one is tried, whatever becomes of the rest.
         for slot in try await ownSlots(version) where unready.contains(slot.name) && slot.database != nil && !slot.isSynced {
             do { try await drop(slot.name) } catch { failure = failure ?? error }
@@ -163,7 +164,9 @@ actor LogicalSlotCopies {
             let isBehind: Bool = LogicalSlotPlan.keepsSlotAfterDemotion(
                 restart: file.restart, redo: control.file.redoLSN, segmentBytes: control.segmentBytes)
             if keepsCopies, isBehind, !(version.syncsSlots && file.isFailover) {
-                try updateLedger { $0.isReady[name] = true }
+                // The control file's timeline lags behind a promotion until the next checkpoint.
+                let timeline: UInt32 = try newestWALTimeline()
+                try updateLedger { ($0.isReady[name], $0.timeline) = (true, timeline) }
             } else {
                 try TreeDeleter(input).delete(slot: name, dataDirectory: input.dataDirectory, reason: "a logical slot of a former primary")
             }
@@ -204,6 +207,11 @@ actor LogicalSlotCopies {
         guard first <= last else { return true }
         let lookup = try TimelineLookup(directory: input.walDirectory, segmentBytes: control.segmentBytes)
         return Set(lookup.segments.map(\.number)).isSuperset(of: first...last)
+    }
+
+    private func newestWALTimeline() throws(BastionError) -> UInt32 {
+        let segments: [String] = try (DurableFiles.list(input.walDirectory) ?? []).filter { $0.utf8.count == 24 }
+        return segments.compactMap { UInt32($0.prefix(8), radix: 16) }.max() ?? 0
     }
 
     private var ledgerFile: String { input.ownDirectory + "/slot-copies" }

@@ -59,6 +59,7 @@ final class SimLogicalSlots {
             primary: primary.files.slotRows, replica: postgres.files.slotRows, replayed: LSN(replayed),
             heldCatalogXmin: primary.files.heldCatalogXmin[feedbackSlot], decodesOnReplicas: false)
         input.slotsWithWAL = Set(primary.files.slots.keys)
+        input.primaryTimeline = primary.files.timeline
         coverage.look(at: "\(primary.machine.name) \(primary.files.timeline)")
         let plan = LogicalSlotPlan(input, ledger: ledger, coverage: &coverage)
         ledger = plan.ledger
@@ -82,13 +83,19 @@ final class SimLogicalSlots {
         }
     }
 
-    func dropUnready(including names: [String]) { for name in names + ledger.unready { drop(name) } }
+    func dropUnready(including names: [String]) {
+        for name in names + ledger.unready(walTimeline: postgres.files.timeline) { drop(name) }
+    }
 
     func deleteSlotsAfterDemotion(keepsCopies: Bool) {
         let redo = postgres.files.control.redoLSN
         for (name, slot) in postgres.files.slots {
             let isBehind = LogicalSlotPlan.keepsSlotAfterDemotion(restart: LSN(slot.confirmed), redo: redo, segmentBytes: Self.segmentBytes)
-            if keepsCopies, isBehind { ledger.isReady[name] = true } else { postgres.files.slots[name] = nil }
+            if keepsCopies, isBehind {
+                (ledger.isReady[name], ledger.timeline) = (true, postgres.files.timeline)
+            } else {
+                postgres.files.slots[name] = nil
+            }
         }
     }
 
