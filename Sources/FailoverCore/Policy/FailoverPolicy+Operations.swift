@@ -139,7 +139,7 @@ extension FailoverPolicy {
         }
         if last.released != nil { return .released }
         if last.node == node.name, last.memberID == node.memberID, let status = c.fresh(node.name)?.guardStatus,
-            status.allProcessesGone, status.postmasterPID == nil, status.incarnation != last.guardIncarnation
+            status.hasOutlivedServer(leaseMode: c.state.leases.mode), status.incarnation != last.guardIncarnation
         {
             return .sameNode
         }

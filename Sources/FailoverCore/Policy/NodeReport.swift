@@ -188,3 +188,12 @@ package struct Pledge: Sendable, Codable, Hashable {
         self.isReplayPaused = isReplayPaused
     }
 }
+
+extension GuardStatus {
+    /// LE8: of a new guard, whether the server of its predecessor is gone. A guard starts a standby only after that. An endless lease
+    /// needs this second proof, because the agent may start the standby before the Raft leader has seen the first.
+    func hasOutlivedServer(leaseMode: LeaseMode) -> Bool {
+        if allProcessesGone, postmasterPID == nil { return true }
+        return leaseMode == .sole && state == .standby && !mayBeWritable && isAdopted != true
+    }
+}
