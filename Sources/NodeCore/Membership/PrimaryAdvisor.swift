@@ -8,7 +8,8 @@ package struct PrimaryAdvisor: Sendable {
     private let node: NodeName
     private let wallTime: Int64
 
-    /// A failover that takes this much longer than the lease is waiting for something that may never come.
+    /// A failover that takes this much longer than the lease is waiting for something that may never come. One that an operator
+    /// ordered first waits for the preferred target.
     private static let stalledAfterMilliseconds: Int64 = 5000
 
     /// - Parameter reports: Of the nodes that are reachable now.
@@ -58,9 +59,10 @@ package struct PrimaryAdvisor: Sendable {
     }
 
     private var stalledFailover: RecoveryHint? {
-        guard let operation = state.operation, operation.kind == .failover, operation.isAutomatic, operation.phase == .pledge,
-            let since = operation.phases.last?.at, state.hold == nil,
+        guard let operation = state.operation, operation.kind == .failover, operation.phase == .pledge,
+            operation.allowDataLossBytes != .max, let since = operation.phases.last?.at, state.hold == nil,
             wallTime - since >= state.leases.waitMilliseconds + Self.stalledAfterMilliseconds
+                + (operation.isAutomatic ? 0 : PolicySettings().fixedTargetTimeout.inMilliseconds)
         else { return nil }
         guard let newest else {
             return RecoveryHint(
