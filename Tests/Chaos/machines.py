@@ -13,7 +13,8 @@ from Lab.machine import Machine
 
 class FaultyMachine(Machine):
     # More than 1 GiB is free at first: then PostgreSQL's disk gets the headroom that pgbastion keeps for bad days.
-    disk_size = "1300m"
+    # Beside it lie max_wal_size and, with a logical slot, a WAL gap for each failover since the last restartpoint.
+    disk_size = "3000m"
 
     def __init__(self, lab, name, number):
         super().__init__(lab, name, number)
