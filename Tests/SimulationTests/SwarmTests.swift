@@ -43,6 +43,16 @@ import Testing
         #expect(sim.checks.newestState.lastToken == token)
     }
 
+    @Test(
+        arguments: [
+            (364, "AG26: a slot copy that was ready under one primary was promoted after the next one had vacuumed its catalog rows"),
+            (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
+            (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),
+        ] as [(UInt64, String)])
+    func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
+        #expect(SimRun.swarm(seed).failure == nil, "\(was)")
+    }
+
     /// Each seed broke a promise or hung before the fix that its line names.
     @Test(
         arguments: [

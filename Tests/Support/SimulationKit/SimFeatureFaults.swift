@@ -161,7 +161,7 @@ final class SimFeatureFaults {
 
     /// After a revert, the cluster may wait for an operator, who does what `status` suggests.
     private func followHints() {
-        sim.after(seconds(15)) { [self] in
+        sim.after(seconds(7)) { [self] in
             followHints()
             guard let leader = sim.leader else { return }
             let hints = leader.daemon.look { $0.view(now: leader.stamp, wallTime: sim.wallTime).hints ?? [] } ?? []

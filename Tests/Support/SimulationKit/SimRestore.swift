@@ -212,6 +212,8 @@ extension SimRun {
                 restore.takeArchive(); return restore.archive != nil
             }
         }
+        // The faults left no moment for a backup.
+        guard restore.archive != nil else { return nil }
         sim.run(for: random.time(0...8000))
         restore.lose()
         restore.acceptSomebody()
