@@ -21,7 +21,10 @@ package struct SimRun: Sendable {
     /// CH13: how long everything may take to be well again.
     package static let recoveryLimit = seconds(60)
 
-    package static func swarm(_ seed: UInt64, isTold: Bool = false) -> Outcome { run(.swarm(seed), isTold: isTold) }
+    /// One seed in 25 also loses every Raft directory, and restores the cluster from a backup.
+    package static func swarm(_ seed: UInt64, isTold: Bool = false) -> Outcome {
+        seed % 25 == 24 ? restored(seed, isTold: isTold) : run(.swarm(seed), isTold: isTold)
+    }
 
     package static func run(_ plan: SimPlan, isTold: Bool = false) -> Outcome {
         let sim = Simulation(plan, isTold: isTold)
@@ -35,7 +38,9 @@ package struct SimRun: Sendable {
             sim.run(for: plan.faultTime)
             sim.faults?.heal()
             // A resume ends observations made before; what is asked for is that all is well and stays so.
-            let isWell = sim.run(atMost: recoveryLimit + 2 * milliseconds(plan.recoveryTime?.upperBound ?? 0)) { sim.complaint == nil }
+            // A slow clock stretches every timeout.
+            let limit = recoveryLimit * (plan.breaksClocks ? 3 : 1) + 2 * milliseconds(plan.recoveryTime?.upperBound ?? 0)
+            let isWell = sim.run(atMost: limit) { sim.complaint == nil }
             if isWell { sim.checks.raft.compareAll(sim) } else { failure = "CH13: \(sim.complaint ?? "")" }
             if isWell, let primary = sim.primary { sim.judgeCommits(on: primary) }
             sim.consumer?.judge()
