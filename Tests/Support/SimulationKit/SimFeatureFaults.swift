@@ -170,6 +170,12 @@ final class SimFeatureFaults {
                 if words.contains("reinit") {
                     sim.operators?.ask(.reinitialize(node: machine.name, from: nil, method: .basebackup))
                 } else if words.contains("--allow-unknown-loss") {
+                    // The refusal of the hinted command asks for this first.
+                    guard sim.leaderState?.nodes[machine.name]?.tags.nofailover != true else {
+                        var tags = NodeTagValues()
+                        tags.nofailover = false
+                        return sim.operators?.ask(.tag(node: machine.name, set: tags, removed: [])) ?? ()
+                    }
                     machine.giveUpMissingCommits()
                     sim.mark("loss accepted")
                     return sim.operators?.ask(.failover(to: machine.name, allowDataLossBytes: .max)) ?? ()
