@@ -15,12 +15,15 @@ import Testing
 
     @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {
         var reached: Set<String> = []
-        await withTaskGroup(of: (UInt64, SimRun.Outcome).self) { group in
-            for seed in 1...Self.seeds { group.addTask { (seed, SimRun.swarm(seed)) } }
-            for await (seed, outcome) in group {
-                #expect(outcome.failure == nil, "replay with `make simulate SEED=\(seed)`")
-                reached.formUnion(outcome.marks)
+        await withTaskGroup(of: Set<String>.self) { group in
+            for seed in 1...Self.seeds {
+                group.addTask {
+                    let outcome = SimRun.swarm(seed)
+                    #expect(outcome.failure == nil, "replay with `make simulate SEED=\(seed)`")
+                    return outcome.marks
+                }
             }
+            for await marks in group { reached.formUnion(marks) }
         }
         #expect(Self.situations.subtracting(reached).isEmpty)
     }
@@ -48,6 +51,7 @@ import Testing
             (364, "AG26: a slot copy that was ready under one primary was promoted after the next one had vacuumed its catalog rows"),
             (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),
+            (1995, "SE12: a failover that waited after a restart hold got no hint, and the hinted command was refused"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
         #expect(SimRun.swarm(seed).failure == nil, "\(was)")

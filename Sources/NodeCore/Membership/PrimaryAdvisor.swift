@@ -60,19 +60,24 @@ package struct PrimaryAdvisor: Sendable {
 
     private var stalledFailover: RecoveryHint? {
         guard let operation = state.operation, operation.kind == .failover, operation.phase == .pledge,
-            operation.allowDataLossBytes != .max, let since = operation.phases.last?.at, state.hold == nil,
-            wallTime - since >= state.leases.waitMilliseconds + Self.stalledAfterMilliseconds
-                + (operation.isAutomatic ? 0 : PolicySettings().fixedTargetTimeout.inMilliseconds)
+            operation.allowDataLossBytes != .max, let since = operation.phases.last?.at
         else { return nil }
+        let lease: Int64 = max(state.leases.waitMilliseconds, state.hold?.durationMilliseconds ?? 0)
+        let targetWait: Int64 = operation.isAutomatic ? 0 : PolicySettings().fixedTargetTimeout.inMilliseconds
+        guard wallTime - since >= lease + targetWait + Self.stalledAfterMilliseconds else { return nil }
         guard let newest else {
             return RecoveryHint(
                 problem: "no reachable node has usable data. Start the other members, or restore a backup with "
                     + "`pgbastion restore latest --bootstrap`")
         }
+        // The failover would be refused without these.
+        var commands: [String] = operation.isAutomatic ? [] : ["pgbastion op cancel \(operation.id)"]
+        if state.nodes[newest]?.tags.nofailover == true { commands.append("pgbastion node tag \(newest) nofailover=false") }
+        commands.append("pgbastion failover \(newest) --allow-unknown-loss")
         return RecoveryHint(
             problem:
                 "no eligible node is proven to have every acknowledged commit (see `pgbastion explain`); \(newest) has the newest data",
-            condition: condition, mayLoseData: true, steps: [.init(on: node, run: "pgbastion failover \(newest) --allow-unknown-loss")])
+            condition: condition, mayLoseData: true, steps: commands.map { .init(on: node, run: $0) })
     }
 
     private var keptData: [RecoveryHint] {

@@ -165,22 +165,25 @@ final class SimFeatureFaults {
             followHints()
             guard let leader = sim.leader else { return }
             let hints = leader.daemon.look { $0.view(now: leader.stamp, wallTime: sim.wallTime).hints ?? [] } ?? []
-            for words in hints.flatMap(\.steps).map({ $0.command.split(separator: " ").map(String.init) }) {
-                guard let machine = sim.machines.first(where: { words.contains($0.name.rawValue) }) else { continue }
-                if words.contains("reinit") {
-                    sim.operators?.ask(.reinitialize(node: machine.name, from: nil, method: .basebackup))
-                } else if words.contains("--allow-unknown-loss") {
-                    // The refusal of the hinted command asks for this first.
-                    guard sim.leaderState?.nodes[machine.name]?.tags.nofailover != true else {
-                        var tags = NodeTagValues()
-                        tags.nofailover = false
-                        return sim.operators?.ask(.tag(node: machine.name, set: tags, removed: [])) ?? ()
-                    }
-                    machine.giveUpMissingCommits()
-                    sim.mark("loss accepted")
-                    return sim.operators?.ask(.failover(to: machine.name, allowDataLossBytes: .max)) ?? ()
-                }
+            for (index, step) in hints.flatMap(\.steps).enumerated() {
+                sim.after(seconds(Double(index))) { [self] in run(command: step.command.split(separator: " ").map(String.init)) }
             }
+        }
+    }
+
+    private func run(command words: [String]) {
+        if words.contains("cancel"), let id = words.last { sim.operators?.ask(.cancelOperation(id: id)) }
+        guard let machine = sim.machines.first(where: { words.contains($0.name.rawValue) }) else { return }
+        if words.contains("reinit") {
+            sim.operators?.ask(.reinitialize(node: machine.name, from: nil, method: .basebackup))
+        } else if words.contains("nofailover=false") {
+            var tags = NodeTagValues()
+            tags.nofailover = false
+            sim.operators?.ask(.tag(node: machine.name, set: tags, removed: []))
+        } else if words.contains("--allow-unknown-loss") {
+            machine.giveUpMissingCommits()
+            sim.mark("loss accepted")
+            sim.operators?.ask(.failover(to: machine.name, allowDataLossBytes: .max))
         }
     }
 }

@@ -38,8 +38,9 @@ package struct SimRun: Sendable {
             sim.run(for: plan.faultTime)
             sim.faults?.heal()
             // A resume ends observations made before; what is asked for is that all is well and stays so.
-            // A slow clock stretches every timeout.
-            let limit = recoveryLimit * (plan.breaksClocks ? 3 : 1) + 2 * milliseconds(plan.recoveryTime?.upperBound ?? 0)
+            // A slow clock stretches every timeout, and after a revert the cluster may wait for its operator.
+            let isSlow = plan.breaksClocks || sim.marks.contains("volume reverted")
+            let limit = recoveryLimit * (isSlow ? 3 : 1) + 2 * milliseconds(plan.recoveryTime?.upperBound ?? 0)
             let isWell = sim.run(atMost: limit) { sim.complaint == nil }
             if isWell { sim.checks.raft.compareAll(sim) } else { failure = "CH13: \(sim.complaint ?? "")" }
             if isWell, let primary = sim.primary { sim.judgeCommits(on: primary) }
