@@ -39,9 +39,9 @@ struct ForbiddenCall: Sendable {
             name: "unseeded randomness", pattern: #"SystemRandomNumberGenerator|\.random\((?!.*using:)"#,
             place: .pureTargets, instead: "randomness handed in as input, or the seeded generator in the value"),
         ForbiddenCall(
-            name: "recursive deletion", pattern: #"\b(?:removeItem|nftw|fts_open)\("#, place: .sources, instead: "`TreeDeleter`"),
+            name: "recursive deletion", pattern: #"(?:removeItem|nftw|fts_open)\("#, place: .sources, instead: "`TreeDeleter`"),
         // A recursion written by hand needs one of these.
-        ForbiddenCall(name: "rmdir", pattern: #"\brmdir\(|\bAT_REMOVEDIR\b"#, place: .sources, instead: "`TreeDeleter`"),
+        ForbiddenCall(name: "rmdir", pattern: #"rmdir\(|AT_REMOVEDIR"#, place: .sources, instead: "`TreeDeleter`"),
         ForbiddenCall(
             name: "Task.sleep in tests", pattern: #"\bTask\.sleep\b"#, place: .tests,
             instead: "a wait for a condition with a deadline"),

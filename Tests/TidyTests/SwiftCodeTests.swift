@@ -35,6 +35,7 @@ import Testing
             "Date()": (["Date()"], ["Date(timeIntervalSince1970: 0)", "myDate()"]),
             "unseeded randomness": (["Int.random(in: 0..<1)"], ["Int.random(in: 0..<1, using: &generator)"]),
             "recursive deletion": (["try FileManager.default.removeItem(atPath: p)"], ["list.removeAll()"]),
+            "rmdir": (["Glibc.rmdir(path)", "unlinkat(d, name, AT_REMOVEDIR)"], ["mkdir(path, 0o700)"]),
             "Task.sleep in tests": (["try await Task.sleep(for: d)"], ["Task.yield()"]),
         ]
         for rule in ForbiddenCall.all {
