@@ -83,7 +83,9 @@ package final class WriterChecker {
 
     /// LE8: a token is assigned only after the servers of all earlier ones have stopped.
     func assigned(_ token: FencingToken, _ sim: Simulation) {
-        for machine in sim.machines where !isOff && !machine.isSuspended {
+        // A restored cluster adopts a server that keeps running.
+        let adopted = sim.checks.newestState.barrier?.accepted
+        for machine in sim.machines where !isOff && !machine.isSuspended && machine.name != adopted {
             guard let server = machine.postgres.server, server.phase == .primary, let old = server.token, old < token else { continue }
             sim.violate("LE8", "token \(token) is assigned while \(machine.name) is writable under \(old)")
         }
