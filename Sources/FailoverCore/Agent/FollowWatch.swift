@@ -16,7 +16,7 @@ struct FollowWatch: Sendable {
     /// Limit: copies that the agent makes of its own accord, within a day.
     static let copies = 3
     /// After clones were refused for so long, the old data are tried again: the reason may no longer hold.
-    static let refusalPatience: Duration = .seconds(300)
+    static let cloneRefusalTimeout: Duration = .seconds(300)
 
     /// Since when the node should follow and does not.
     private(set) var since: ClockStamp?
@@ -133,7 +133,7 @@ struct FollowWatch: Sendable {
     mutating func copyFailed(now: ClockStamp) {
         let first: ClockStamp = refusedSince ?? now
         refusedSince = first
-        if now.since(first) >= FollowWatch.refusalPatience { copyReason = nil }
+        if now.since(first) >= FollowWatch.cloneRefusalTimeout { copyReason = nil }
     }
 
     /// Also by a clone that began and did not finish, which D48 repeats. A refused clone does not count against the limit.

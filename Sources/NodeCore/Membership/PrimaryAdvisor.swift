@@ -5,6 +5,7 @@ import FailoverCore
 package struct PrimaryAdvisor: Sendable {
     private let state: ClusterState
     private let reports: [NodeName: NodeReport]
+    private let settings: PolicySettings
     private let node: NodeName
     private let wallTime: Int64
 
@@ -13,9 +14,10 @@ package struct PrimaryAdvisor: Sendable {
     private static let stalledAfterMilliseconds: Int64 = 5000
 
     /// - Parameter reports: Of the nodes that are reachable now.
-    package init(state: ClusterState, reports: [NodeName: NodeReport], node: NodeName, wallTime: Int64) {
+    package init(state: ClusterState, reports: [NodeName: NodeReport], settings: PolicySettings, node: NodeName, wallTime: Int64) {
         self.state = state
         self.reports = reports
+        self.settings = settings
         self.node = node
         self.wallTime = wallTime
     }
@@ -63,7 +65,7 @@ package struct PrimaryAdvisor: Sendable {
             operation.allowDataLossBytes != .max, let since = operation.phases.last?.at
         else { return nil }
         let lease: Int64 = max(state.leases.waitMilliseconds, state.hold?.durationMilliseconds ?? 0)
-        let targetWait: Int64 = operation.isAutomatic ? 0 : PolicySettings().fixedTargetTimeout.inMilliseconds
+        let targetWait: Int64 = operation.isAutomatic ? 0 : settings.fixedTargetTimeout.inMilliseconds
         guard wallTime - since >= lease + targetWait + Self.stalledAfterMilliseconds else { return nil }
         guard let newest else {
             return RecoveryHint(

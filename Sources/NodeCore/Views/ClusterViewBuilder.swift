@@ -83,7 +83,9 @@ struct ClusterViewBuilder {
         v.health = health(v)
         if raft.leader != nil {
             let current = reports.byNode.filter { now.since($1.at) <= .seconds(3) && state.nodes[$0]?.memberID == $1.report.memberID }
-            let hints = PrimaryAdvisor(state: state, reports: current.mapValues(\.report), node: identity.name, wallTime: wallTime).hints
+            let hints = PrimaryAdvisor(
+                state: state, reports: current.mapValues(\.report), settings: observed.settings, node: identity.name, wallTime: wallTime
+            ).hints
             v.hints = hints.isEmpty ? nil : hints
         }
         return v
