@@ -39,11 +39,7 @@ extension ServerComponent {
     func query(_ batch: String, _ what: String, within limit: Duration = .seconds(5)) async throws(BastionError)
         -> SQLTable
     {
-        do {
-            return try await session.run(batch, within: limit).last ?? SQLTable()
-        } catch {
-            throw error.error("could not \(what)")
-        }
+        try await session.query(batch, purpose: what, within: limit)
     }
 
     /// What the configuration of the stopped server says of one setting.

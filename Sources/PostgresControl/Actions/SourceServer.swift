@@ -22,42 +22,36 @@ struct SourceServer: Sendable {
 
     /// The database for connections that have no fallback. If the source does not answer, their own error says why.
     func database() async -> String {
-        let session: SQLSession = self.session(user: input.rewindUser)
         do {
-            let name: String? = try await session.run("SELECT current_database()", within: .seconds(3)).first?.value
-            await session.close()
-            return name ?? input.database
+            return try await query("SELECT current_database()", within: .seconds(3)).value ?? input.database
         } catch {
             return input.database
         }
     }
 
     func history() async throws(BastionError) -> (system: UInt64?, timeline: TimelineID, history: [TimelineSwitch]) {
-        let session = self.session(user: input.replicationUser, replication: true)
         do throws(SQLFailure) {
-            let identity = try await session.run("IDENTIFY_SYSTEM", within: .seconds(10)).first?.rows.first
-            guard let identity, let number = identity[1].flatMap({ UInt32($0) }) else {
-                throw SQLFailure(kind: .refused, message: "its answer is not understood")
+            return try await withSession(replication: true) { session throws(SQLFailure) in
+                let identity = try await session.run("IDENTIFY_SYSTEM", within: .seconds(10)).first?.rows.first
+                guard let identity, let number = identity[1].flatMap({ UInt32($0) }) else {
+                    throw SQLFailure(kind: .refused, message: "its answer is not understood")
+                }
+                var history: [TimelineSwitch] = []
+                if number > 1 {
+                    let row = try await session.run("TIMELINE_HISTORY \(number)", within: .seconds(10)).first?.rows.first
+                    history = TimelineHistoryFile.parse((row?.last ?? nil) ?? "")
+                }
+                return (identity[0].flatMap { UInt64($0) }, TimelineID(number), history)
             }
-            var history: [TimelineSwitch] = []
-            if number > 1 {
-                let row = try await session.run("TIMELINE_HISTORY \(number)", within: .seconds(10)).first?.rows.first
-                history = TimelineHistoryFile.parse((row?.last ?? nil) ?? "")
-            }
-            await session.close()
-            return (identity[0].flatMap { UInt64($0) }, TimelineID(number), history)
         } catch {
             throw error.error("could not ask \"\(endpoint.node)\" for its timeline history")
         }
     }
 
     func tablespaces() async throws(BastionError) -> [(oid: String, path: String)] {
-        let session = self.session(user: input.rewindUser)
         let question = "SELECT oid, pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) <> ''"
         do {
-            let rows = try await session.run(question, within: .seconds(10)).last?.rows ?? []
-            await session.close()
-            return rows.compactMap { row in row[0].flatMap { oid in row[1].map { (oid, $0) } } }
+            return try await query(question).rows.compactMap { row in row[0].flatMap { oid in row[1].map { (oid, $0) } } }
         } catch {
             throw error.error("could not ask \"\(endpoint.node)\" for its tablespaces")
         }
@@ -81,41 +75,53 @@ struct SourceServer: Sendable {
               FROM directories, pg_ls_dir(path, true, false) f WHERE f ~ '^[0-9]' GROUP BY space, path, substring(f FROM '^[0-9]+'))
             SELECT space, sum(bytes) FROM relations WHERE NOT is_unlogged GROUP BY space
             """
-        let session: SQLSession = self.session(user: input.rewindUser)
-        var sizes: [String: UInt64]?
         do {
-            let rows: [[String?]] = try await session.run(question, within: .seconds(30)).last?.rows ?? []
-            sizes = Dictionary(rows.map { ($0[0] ?? "", $0[1].flatMap { UInt64($0) } ?? 0) }, uniquingKeysWith: +)
+            let rows: [[String?]] = try await query(question, within: .seconds(30)).rows
+            return Dictionary(rows.map { ($0[0] ?? "", $0[1].flatMap { UInt64($0) } ?? 0) }, uniquingKeysWith: +)
         } catch {
-            sizes = nil
+            return nil
         }
-        await session.close()
-        return sizes
     }
 
     func require(slot: String) async throws(BastionError) {
-        let session: SQLSession = self.session(user: input.rewindUser)
         let question: String = "SELECT 1 FROM pg_replication_slots WHERE slot_name = \(ServerWorker.literal(slot))"
         let found: String?
-        do { found = try await session.run(question, within: .seconds(10)).last?.value } catch {
-            await session.close()
+        do { found = try await query(question).value } catch {
             throw error.error("could not ask \"\(endpoint.node)\" for its replication slots")
         }
-        await session.close()
         if found == nil { throw BastionError(.notFound, "replication slot \"\(slot)\" does not exist on \"\(endpoint.node)\"") }
     }
 
     /// For another cluster, where nobody else creates it.
     func create(slot: String) async throws(BastionError) {
-        let session: SQLSession = self.session(user: input.replicationUser, replication: true)
-        var failure: SQLFailure?
         do {
-            _ = try await session.run("CREATE_REPLICATION_SLOT \(ServerWorker.identifier(slot)) PHYSICAL RESERVE_WAL", within: .seconds(10))
+            _ = try await query("CREATE_REPLICATION_SLOT \(ServerWorker.identifier(slot)) PHYSICAL RESERVE_WAL", replication: true)
         } catch {
             // 42710: duplicate_object; it was made before.
-            if error.state != "42710" { failure = error }
+            if error.state != "42710" { throw error.error("could not make slot \"\(slot)\" at \(endpoint.host):\(endpoint.port)") }
         }
-        await session.close()
-        if let failure { throw failure.error("could not make slot \"\(slot)\" at \(endpoint.host):\(endpoint.port)") }
+    }
+
+    private func query(
+        _ statement: String, replication: Bool = false, within timeout: Duration = .seconds(10)
+    ) async throws(SQLFailure) -> SQLTable {
+        try await withSession(replication: replication) { session throws(SQLFailure) in
+            try await session.run(statement, within: timeout).last ?? SQLTable()
+        }
+    }
+
+    /// Runs `body` in a new session of the replication user or the rewind user, and closes it also after an error.
+    private func withSession<Value>(
+        replication: Bool, _ body: (SQLSession) async throws(SQLFailure) -> Value
+    ) async throws(SQLFailure) -> Value {
+        let session: SQLSession = self.session(user: replication ? input.replicationUser : input.rewindUser, replication: replication)
+        do {
+            let value: Value = try await body(session)
+            await session.close()
+            return value
+        } catch {
+            await session.close()
+            throw error
+        }
     }
 }

@@ -49,6 +49,15 @@ actor SQLSession {
         }
     }
 
+    /// The result of the batch's last statement. An error says "could not" followed by `purpose`.
+    func query(_ batch: String, purpose: String, within timeout: Duration = .seconds(5)) throws(BastionError) -> SQLTable {
+        do {
+            return try run(batch, within: timeout).last ?? SQLTable()
+        } catch {
+            throw error.error("could not \(purpose)")
+        }
+    }
+
     /// Sends a statement without waiting for its result. Returns the server process of this session.
     func begin(_ statement: String, within timeout: Duration) throws(SQLFailure) -> Int32 {
         let open = try opened(.after(timeout))

@@ -37,7 +37,7 @@ actor LogicalSlotCopies {
         }
         let originals: [SlotRow] = (tables.last?.rows ?? []).map { SlotRow($0) }
         let own: [SlotRow] = try await ownSlots(version)
-        let replayed: String? = try await query("SELECT pg_last_wal_replay_lsn()", purpose: "ask for the replayed position").value
+        let replayed: String? = try await session.query("SELECT pg_last_wal_replay_lsn()", purpose: "ask for the replayed position").value
         var state: LogicalSlotPlan.Input = LogicalSlotPlan.Input(
             primary: originals, replica: own, replayed: replayed.flatMap { LSN($0) } ?? .zero,
             heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
@@ -115,7 +115,7 @@ actor LogicalSlotCopies {
 
     /// Drops the named copies and those that the ledger records as unready, and terminates sessions that advance the others.
     func dropUnready(including names: [String], version: PostgresVersion) async throws(BastionError) {
-        _ = try await query(
+        _ = try await session.query(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '\(LogicalSlotCopies.applicationName)'",
             purpose: "terminate the sessions that advance slots")
         var failure: BastionError?
@@ -210,8 +210,8 @@ actor LogicalSlotCopies {
     }
 
     private func newestWALTimeline() throws(BastionError) -> UInt32 {
-        let segments: [String] = try (DurableFiles.list(input.walDirectory) ?? []).filter { $0.utf8.count == 24 }
-        return segments.compactMap { UInt32($0.prefix(8), radix: 16) }.max() ?? 0
+        // A segment's timeline does not depend on the segment size, so a promotion need not wait for the control file.
+        try TimelineLookup(directory: input.walDirectory, segmentBytes: 16 << 20).segments.map(\.timeline.rawValue).max() ?? 0
     }
 
     private var ledgerFile: String { input.ownDirectory + "/slot-copies" }
@@ -226,14 +226,6 @@ actor LogicalSlotCopies {
     }
 
     private func ownSlots(_ version: PostgresVersion) async throws(BastionError) -> [SlotRow] {
-        try await query(SlotRow.question(version), purpose: "list the replication slots").rows.map { SlotRow($0) }
-    }
-
-    private func query(_ batch: String, purpose: String) async throws(BastionError) -> SQLTable {
-        do {
-            return try await session.run(batch, within: .seconds(5)).last ?? SQLTable()
-        } catch {
-            throw error.error("could not \(purpose)")
-        }
+        try await session.query(SlotRow.question(version), purpose: "list the replication slots").rows.map { SlotRow($0) }
     }
 }
