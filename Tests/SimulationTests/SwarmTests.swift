@@ -52,6 +52,7 @@ import Testing
             (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),
             (1995, "SE12: a failover that waited after a restart hold got no hint, and the hinted command was refused"),
+            (2353, "CH13: the operator repeated a hinted failover in step with the late reports of a node with a slow clock"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
         #expect(SimRun.swarm(seed).failure == nil, "\(was)")

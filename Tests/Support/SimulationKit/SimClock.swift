@@ -2,7 +2,7 @@ import ClusterModel
 
 /// The clocks of one machine (LE1): a raw clock that runs within 1 % of real time, and the time spent suspended.
 package struct SimClock {
-    private var rate: Double
+    private(set) var rate: Double
     private var base: Int64
     private var since: Int64
     private var suspended: Int64 = 0

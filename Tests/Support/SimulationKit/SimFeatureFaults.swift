@@ -8,6 +8,7 @@ final class SimFeatureFaults {
     private var random: SimRandom
     private var isActive = true
     private var revertedMachine: SimMachine?
+    private var wasFailoverRefused: Bool = false
     private var timedFaultsLeft = 4
     private var lagEndsAt: Int64 = 0
     /// Limit: beyond the margin of the WAL gap nothing is promised to a consumer.
@@ -160,8 +161,11 @@ final class SimFeatureFaults {
     }
 
     /// After a revert, the cluster may wait for an operator, who does what `status` suggests.
+    ///
+    /// After a refusal the intervals vary. A node with a slow clock reports so rarely that it counts as silent before each report, and
+    /// a fixed interval can meet that moment every time.
     private func followHints() {
-        sim.after(seconds(7)) { [self] in
+        sim.after(seconds(7) + (wasFailoverRefused ? random.time(0...2000) : 0)) { [self] in
             followHints()
             guard let leader = sim.leader else { return }
             let hints = leader.daemon.look { $0.view(now: leader.stamp, wallTime: sim.wallTime).hints ?? [] } ?? []
@@ -183,7 +187,9 @@ final class SimFeatureFaults {
         } else if words.contains("--allow-unknown-loss") {
             machine.giveUpMissingCommits()
             sim.mark("loss accepted")
-            sim.operators?.ask(.failover(to: machine.name, allowDataLossBytes: .max))
+            sim.operators?.ask(.failover(to: machine.name, allowDataLossBytes: .max)) { [self] result in
+                if case .failure = result { wasFailoverRefused = true }
+            }
         }
     }
 }

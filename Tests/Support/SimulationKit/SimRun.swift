@@ -80,6 +80,7 @@ extension SimMachine {
         return
             "\(name): \(raft.role.rawValue) term \(raft.term) leader \(raft.leader?.description ?? "none") last \(raft.lastIndex) commit \(raft.commitIndex) "
             + "durable \(raft.durableIndex) first \(raft.firstIndex) frozen \(daemon.process.isFrozen) progress \(progress); "
+            + "clock rate \(clock.rate); "
             + "guard \(guardText ?? "none"); postgres \(postgres.summary); marker \(postgres.files.marker ?? "none"); "
             + "primary \(node.state.primary?.node.rawValue ?? "none") \(node.state.primary?.phase.rawValue ?? ""); pledged \(node.pledgedBallot); "
             + "operation \(node.state.operation?.phase.rawValue ?? "none") paused \(node.state.paused != nil) rules \(node.state.synchronous.rules.map { "\($0.token):\($0.primary.node):\($0.required)/\($0.members.map(\.node.rawValue))" }) \(node.policy.explanation) standing \(node.state.sortedNodes.map(\.standing.rawValue)); route \(daemon.route.primary?.node.rawValue ?? "none")"
