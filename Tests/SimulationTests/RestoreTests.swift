@@ -39,7 +39,10 @@ import Testing
     @Test func `the runs reach every situation that the rules are about`() {
         var reached: [String: Int] = [:]
         for seed in 1...80 as ClosedRange<UInt64> { for mark in SimRun.restored(seed).marks { reached[mark, default: 0] += 1 } }
-        for mark in ["ghost", "resume", "accept", "accepted another node", "took over a server", "adopted without a restart"] {
+        for mark in [
+            "ghost", "resume", "accept", "accepted another node", "accepted beside a writer", "took over a server",
+            "adopted without a restart",
+        ] {
             #expect(reached[mark, default: 0] > 0, "\(mark): \(reached)")
         }
     }

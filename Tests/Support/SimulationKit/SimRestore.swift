@@ -15,6 +15,8 @@ package final class SimRestore {
     package private(set) var isAccepted = false
     private var saysWhichOne = false
     private var hasAsked = false
+    /// When the longest lease or hold that the archive records has ended, counted from the disaster.
+    private var archivedLeaseEndsAt: Int64 = 0
     /// What happened in this run, for the count of what all runs reached.
     package private(set) var marks: Set<String> = []
 
@@ -44,6 +46,8 @@ package final class SimRestore {
         let id = ClusterID(rawValue: random.wide())
         newID = id
         self.chosen = chosen.name
+        let longest: Int64 = max(archive.state.leases.waitMilliseconds, archive.state.hold?.durationMilliseconds ?? 0)
+        archivedLeaseEndsAt = sim.now + milliseconds(Double(longest))
         let others = sim.machines.filter { $0.index != chosen.index }
         let ghosts = Set(others.filter { _ in random.chance(0.5) }.prefix((sim.machines.count - 1) / 2).map(\.index))
         if !ghosts.isEmpty { marks.insert("ghost") }
@@ -86,8 +90,33 @@ package final class SimRestore {
 
     // MARK: The operator
 
+    /// One operator in four starts the restored node at once and names it, without verifying that the former primary has stopped.
+    func beginRecovery() {
+        guard sim.plan.seed % 4 == 2, let machine = sim.machine(chosen) else { return acceptSomebody() }
+        sim.after(random.time(50...300)) { [self] in back(machine) }
+        nameUnverified(machine, until: sim.now + seconds(5))
+    }
+
+    /// Only the barrier's wait then prevents a second writer.
+    private func nameUnverified(_ machine: SimMachine, until end: Int64) {
+        sim.after(random.time(100...400)) { [self] in
+            guard !isAccepted else { return }
+            guard sim.now < end else { return acceptSomebody() }
+            if let leader = sim.leader, sim.machines.allSatisfy({ $0 === machine || !mayWrite($0) || stopsWithinArchivedLease($0) }) {
+                ask(.acceptPrimary(machine.name, assumeDead: []), leader)
+            }
+            nameUnverified(machine, until: end)
+        }
+    }
+
+    /// Limit: the barrier cannot cover a longer lease or hold that began after the archive, or a guard that does not run (AS2).
+    private func stopsWithinArchivedLease(_ machine: SimMachine) -> Bool {
+        guard !machine.guardian.process.isFrozen, let deadline = machine.guardian.core?.status.deadline else { return false }
+        return sim.now + machine.clock.delay(until: deadline, now: sim.now) <= archivedLeaseEndsAt
+    }
+
     /// `resume`, with or without a name, until one is accepted. What is attested is true: nothing else can write.
-    package func acceptSomebody() {
+    private func acceptSomebody() {
         sim.after(random.time(300...2500)) { [self] in
             guard let leader = sim.leader, let state = leader.daemon.look({ $0.state }), state.barrier != nil else {
                 return acceptSomebodyUnlessDone()
@@ -135,6 +164,7 @@ package final class SimRestore {
         acceptedServer = machine.postgres.processID.map { (machine, $0) }
         marks.insert(saysWhichOne ? "resume" : "accept")
         if machine.name != chosen { marks.insert("accepted another node") }
+        if sim.machines.contains(where: { $0 !== machine && $0.postgres.isWritable }) { marks.insert("accepted beside a writer") }
         if machine.postgres.isWritable {
             marks.insert(machine.guardian.core?.claimedBy != nil ? "took over a leased server" : "took over a server")
         }
@@ -216,7 +246,7 @@ extension SimRun {
         guard restore.archive != nil else { return nil }
         sim.run(for: random.time(0...8000))
         restore.lose()
-        restore.acceptSomebody()
+        restore.beginRecovery()
         for _ in 0..<Int(sim.plan.faultTime / milliseconds(100)) {
             sim.run(for: milliseconds(100))
             restore.judge()
