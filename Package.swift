@@ -52,7 +52,7 @@ let package = Package(
             dependencies: [
                 "ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "Operations", "RaftIO", "PostgresControl",
                 "Guard", "ProxyServer", "VirtualIP", "BackupArchive", "ConfigFiles", "Telemetry", "HTTPAPI", "Runbooks",
-                "CLinux", "Secrecy", "Digests",
+                "CLinux", "Secrecy", "Digests", "AccessRules",
                 .product(name: "Subprocess", package: "swift-subprocess"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "Logging", package: "swift-log"),
@@ -89,14 +89,14 @@ let package = Package(
         .target(
             name: "PostgresControl",
             dependencies: [
-                "ClusterModel", "DataCore", "CLibPQ", "CLinux",
+                "ClusterModel", "DataCore", "AccessRules", "CLibPQ", "CLinux",
                 .product(name: "Subprocess", package: "swift-subprocess"),
             ],
             swiftSettings: compact),
         .target(name: "Guard", dependencies: ["ClusterModel", "FailoverCore", "CLinux"], swiftSettings: strict),
         .target(
             name: "ProxyServer",
-            dependencies: ["ClusterModel", nio("NIOCore"), nio("NIOPosix")],
+            dependencies: ["ClusterModel", "AccessRules", nio("NIOCore"), nio("NIOPosix")],
             swiftSettings: strict),
         .target(name: "VirtualIP", dependencies: ["ClusterModel", "CLinux"], swiftSettings: strict),
         .target(name: "ConfigFiles", dependencies: ["ClusterModel", "CLibYAML"], swiftSettings: compact),
@@ -114,7 +114,7 @@ let package = Package(
             dependencies: ["ClusterModel", "Digests", "CLibArchive", "CLinux"],
             swiftSettings: pure),
         // L2
-        .target(name: "Operations", dependencies: ["ClusterModel", "CEmbedded"], swiftSettings: compact),
+        .target(name: "Operations", dependencies: ["ClusterModel", "AccessRules", "CEmbedded"], swiftSettings: compact),
         .target(name: "Runbooks", dependencies: ["ClusterModel", "Operations", "Digests"], swiftSettings: compact),
         .target(
             name: "Secrecy", dependencies: ["ClusterModel", "Digests", "COpenSSL", nio("NIOCore"), nio("NIOTLS")], swiftSettings: strict),
@@ -122,6 +122,7 @@ let package = Package(
         .target(name: "FailoverCore", dependencies: ["ClusterModel", "Digests"], swiftSettings: pure),
         .target(name: "NodeCore", dependencies: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"], swiftSettings: pure),
         .target(name: "DataCore", dependencies: ["ClusterModel"], swiftSettings: pure),
+        .target(name: "AccessRules", dependencies: ["ClusterModel", "Digests"], swiftSettings: strict),
         // L0
         .target(name: "Digests", dependencies: ["COpenSSL"], swiftSettings: pure),
         .target(name: "ClusterModel", dependencies: ["Digests"], swiftSettings: pure),
@@ -160,6 +161,7 @@ let package = Package(
         .testTarget(
             name: "NodeCoreTests", dependencies: ["NodeCore", "FailoverCore", "RaftCore", "ClusterModel"],
             swiftSettings: quick),
+        .testTarget(name: "AccessRulesTests", dependencies: ["AccessRules", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(name: "DataCoreTests", dependencies: ["DataCore", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(
             name: "RaftIOTests", dependencies: ["RaftIO", "RaftCore", "ClusterModel", "CLinux", "LinKV", "Waiting"],
@@ -172,7 +174,8 @@ let package = Package(
             swiftSettings: quick),
         .testTarget(name: "RaftStepTests", dependencies: ["RaftStep", "RaftCore", "ClusterModel"], swiftSettings: quick),
         .testTarget(
-            name: "PostgresControlTests", dependencies: ["PostgresControl", "PostgresTestKit", "ClusterModel", "Secrecy", "Waiting"],
+            name: "PostgresControlTests",
+            dependencies: ["PostgresControl", "PostgresTestKit", "ClusterModel", "Secrecy", "Waiting", "AccessRules", "RaftCore"],
             swiftSettings: quick),
         .testTarget(
             name: "GuardTests", dependencies: ["Guard", "ClusterModel", "FailoverCore", "PostgresTestKit", "RaftCore", "Waiting"],

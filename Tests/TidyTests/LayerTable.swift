@@ -19,8 +19,10 @@ enum LayerTable {
         "NodeCore": Layer(level: 1, modules: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"]),
         // Decision 0049: what may be deleted, and what survives a clone.
         "DataCore": Layer(level: 1, modules: ["ClusterModel"]),
+        // Decision 0054: one reading of pg_hba.conf for the proxy, the server's node and the commands.
+        "AccessRules": Layer(level: 1, modules: ["ClusterModel", "Digests"]),
         // Decision 0033: what this program was built from.
-        "Operations": Layer(level: 2, modules: ["ClusterModel", "CEmbedded"]),
+        "Operations": Layer(level: 2, modules: ["ClusterModel", "AccessRules", "CEmbedded"]),
         "Runbooks": Layer(level: 2, modules: ["ClusterModel", "Operations", "Digests"]),
         // Decision 0027: one library for TLS, hashes and certificates, below all adapters that need it.
         "Secrecy": Layer(level: 2, modules: ["ClusterModel", "Digests", "COpenSSL", "Glibc", "NIOCore", "NIOTLS"]),
@@ -30,10 +32,11 @@ enum LayerTable {
             modules: nio.union([
                 "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux", "NIOFoundationEssentialsCompat",
             ])),
-        "PostgresControl": Layer(level: 3, modules: ["ClusterModel", "DataCore", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
+        "PostgresControl": Layer(
+            level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
         // Decision 0002: GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
-        "ProxyServer": Layer(level: 3, modules: nio.union(["ClusterModel"])),
+        "ProxyServer": Layer(level: 3, modules: nio.union(["ClusterModel", "AccessRules"])),
         "VirtualIP": Layer(level: 3, modules: ["ClusterModel", "CLinux"]),
         // CLinux: a rename that never replaces, and the lock of the directory.
         "BackupArchive": Layer(level: 3, modules: ["ClusterModel", "Digests", "CLibArchive", "CLinux"]),
@@ -52,7 +55,7 @@ enum LayerTable {
         "Bastion": Layer(
             level: 5,
             modules: nio.union([
-                "Secrecy", "Digests",
+                "Secrecy", "Digests", "AccessRules",
                 "ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "Operations", "RaftIO", "PostgresControl",
                 "Guard",
                 "ProxyServer", "VirtualIP", "BackupArchive", "ConfigFiles", "Telemetry", "HTTPAPI", "Runbooks", "CLinux",

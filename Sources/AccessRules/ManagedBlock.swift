@@ -1,0 +1,34 @@
+/// pgbastion's lines at the top of `pg_hba.conf` and `pg_ident.conf`. Everything else in these files is the operator's.
+package enum ManagedBlock {
+    package static let begin: String = "# pgbastion: begin (written by pgbastion, changes are overwritten)"
+    package static let end: String = "# pgbastion: end"
+    /// The lines between this one and `end` come from `ProxyRules`.
+    package static let proxyHeading: String = "# pgbastion: for the proxies, which apply the rules below to the client's own address"
+
+    /// The file without the block.
+    package static func operatorText(of text: String) -> String {
+        var lines: [String] = self.lines(of: text)
+        if let block = range(in: lines) { lines.removeSubrange(block) }
+        return AuthFile.normalized(lines.joined(separator: "\n"))
+    }
+
+    /// The block comes first, because the first matching rule counts.
+    package static func text(block: [String], operatorText: String) -> String {
+        (block.isEmpty ? "" : ([begin] + block + [end, ""]).joined(separator: "\n")) + operatorText
+    }
+
+    /// Who wrote which line; lines count from 1.
+    static func origins(in text: String) -> (_ line: Int) -> AccessRule.Origin {
+        let lines: [String] = self.lines(of: text)
+        guard let block = range(in: lines) else { return { _ in .operator } }
+        let heading: Int = lines[block].firstIndex(of: proxyHeading) ?? block.upperBound
+        return { !block.contains($0 - 1) ? .operator : $0 - 1 > heading ? .proxy : .service }
+    }
+
+    private static func lines(of text: String) -> [String] { AuthFile.physicalLines(of: text).map { String(decoding: $0, as: UTF8.self) } }
+
+    private static func range(in lines: [String]) -> ClosedRange<Int>? {
+        guard let first = lines.firstIndex(of: begin), let last = lines[first...].firstIndex(of: end) else { return nil }
+        return first...last
+    }
+}

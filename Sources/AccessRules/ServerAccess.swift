@@ -1,0 +1,103 @@
+import ClusterModel
+
+/// Whether a server offers TLS, and with whose certificate.
+package enum ServerTLS: String, Sendable, Hashable, Codable { case off, clusterCertificate, customCertificate }
+
+/// The host rules in force on one server, with includes, `samehost` and `samenet` resolved by that server's node.
+package struct ServerAccess: Sendable, Hashable, Codable {
+    package var tls: ServerTLS
+    /// Without the passwords in their options.
+    package let rules: [AccessRule]
+    /// A host rule uses `cert`, `clientcert`, `gss` or `hostgssenc`, which only work from end to end.
+    package let needsPassThrough: Bool
+
+    package init(rules: [AccessRule], tls: ServerTLS) {
+        self.tls = tls
+        self.rules = rules.filter { $0.scope.kind != .local }.map { rule in
+            var rule: AccessRule = rule
+            rule.options = rule.options.map { option in
+                AuthRedaction.redacted(option) == option ? option : option.prefix { $0 != "=" } + "=" + AuthRedaction.placeholder
+            }
+            return rule
+        }
+        needsPassThrough = self.rules.contains { $0.needsClientCertificate || $0.usesGSS }
+    }
+
+    /// A file without includes, on a machine that has only loopback addresses.
+    package init(text: String, tls: ServerTLS) throws(BastionError) {
+        self.init(rules: try HBAParser.rules(text: text, path: "pg_hba.conf", context: AuthContext()), tls: tls)
+    }
+
+    /// What a direct connection gets under the operator's rules and the service roles' lines. The lines for the proxies do not count.
+    package func verdict(for attempt: LoginAttempt) -> AccessVerdict { decision(for: attempt, withProxyRules: false).verdict }
+
+    /// What PostgreSQL decides from the whole file.
+    package func serverVerdict(for attempt: LoginAttempt) -> AccessVerdict { decision(for: attempt, withProxyRules: true).verdict }
+
+    /// The rule behind `verdict(for:)`, also if it rejects; nil if no rule matches.
+    package func decidingRule(for attempt: LoginAttempt) -> AccessRule? { decision(for: attempt, withProxyRules: false).rule }
+
+    /// The operator's `trust` and `ident` rules that match one of these addresses or host names.
+    package func passwordlessRules(matching members: [String]) -> [AccessRule] {
+        rules.filter { rule in
+            rule.origin == .operator && rule.isPasswordless && members.contains { rule.address.contains(RuleAddress(member: $0)) }
+        }
+    }
+
+    private func decision(for attempt: LoginAttempt, withProxyRules: Bool) -> (verdict: AccessVerdict, rule: AccessRule?) {
+        let matcher: RuleMatcher = RuleMatcher(attempt)
+        for rule in rules where withProxyRules || rule.origin != .proxy {
+            switch matcher.match(rule) {
+            case .no: continue
+            case .yes: return (rule.method == "reject" ? .refuse(message: attempt.refusal(isExplicit: true)) : .admit(rule), rule)
+            case .needsRoleMemberships: return (.needsRoleMemberships, rule)
+            case .needsHostName: return (.needsHostName, rule)
+            case .unknown:
+                return (.refuse(message: "pgbastion cannot evaluate the regular expression in line \(rule.line) of pg_hba.conf"), rule)
+            }
+        }
+        return (.refuse(message: attempt.refusal(isExplicit: false)), nil)
+    }
+
+    /// For an encrypted session that the proxy cannot read: true only if the server provably grants the proxy's address no more than
+    /// `client` would get. The service roles' lines do not count, and GSSAPI encryption counts only if a rule uses GSSAPI.
+    package func admitsUninspected(client: IPHost, proxy: IPHost) -> Bool {
+        let transports: [RuleScope.Transport] = rules.contains(where: \.usesGSS) ? [.tls, .gss] : [.tls]
+        return transports.allSatisfy { transport in
+            let direct: [Applicable] = applicable(to: client, over: transport).filter { $0.rule.origin == .operator }
+            let proxied: [Applicable] = applicable(to: proxy, over: transport).filter { $0.rule.origin != .service }
+            return proxied.indices.allSatisfy { ServerAccess.isEntitled(to: proxied[$0].rule, after: proxied[..<$0], by: direct) }
+        }
+    }
+
+    private struct Applicable {
+        var rule: AccessRule
+        /// False if it depends on a host name.
+        var isCertain: Bool
+    }
+
+    private func applicable(to host: IPHost, over transport: RuleScope.Transport) -> [Applicable] {
+        rules.compactMap { rule in
+            let matches: Bool? = rule.address.matches(host, name: nil) ?? (rule.address.isLoopback && !host.isLoopback ? false : nil)
+            guard rule.scope.kind.includes(transport), matches != false else { return nil }
+            var rule: AccessRule = rule
+            rule.scope.kind = .host
+            return Applicable(rule: rule, isCertain: matches == true)
+        }
+    }
+
+    /// Whether the client's own rules give it everything that `granted` gives, apart from what the rules before `granted` decide.
+    private static func isEntitled(to granted: AccessRule, after earlier: ArraySlice<Applicable>, by own: [Applicable]) -> Bool {
+        func isShadowed(_ scope: RuleScope) -> Bool { earlier.contains { $0.isCertain && $0.rule.scope.contains(scope) } }
+        guard granted.strength != .reject, !isShadowed(granted.scope) else { return true }
+        for candidate in own where candidate.rule.scope.mayOverlap(granted.scope) && !isShadowed(candidate.rule.scope) {
+            guard granted.demandsAsMuch(as: candidate.rule) else { return false }
+            if candidate.isCertain, candidate.rule.scope.contains(granted.scope) { return true }
+        }
+        return false
+    }
+}
+
+extension AccessRule {
+    fileprivate var usesGSS: Bool { method == "gss" || scope.kind == .hostgssenc }
+}
