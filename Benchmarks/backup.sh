@@ -57,7 +57,7 @@ echo "small state, three nodes: cp and tar $g ms (least $gmin), pgbastion $o ms 
 
 # Every daemon gone: one node restored, started, until it leads the new cluster.
 name=$(awk '/^cluster:/ { inside = 1 } inside && /name:/ { print $2; exit }' "$config")
-for daemon in $(pgrep -u "$(id -u)" -f "^$sandbox/.* (serve|guard) "); do kill -9 "$daemon"; done
+for daemon in $(pgrep -u "$(id -u)" -f "^$sandbox/.* (serve|guard|proxy) "); do kill -9 "$daemon"; done
 for postmaster in "$sandbox"/node*/data/postmaster.pid; do kill -INT "$(head -1 "$postmaster")" || true; done 2>/dev/null
 for _ in $(seq 300); do [ -n "$(ls "$sandbox"/node*/data/postmaster.pid 2>/dev/null)" ] || break; sleep 0.1; done
 begin=${EPOCHREALTIME/[.,]/}

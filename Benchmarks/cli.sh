@@ -57,16 +57,19 @@ done
 
 # Proportional memory: pages of the program are shared by the three nodes of this machine.
 weigh() { awk '/^Pss:/ { sum += $2 } END { print sum }' "$@"; }
-daemons=() guards=()
+daemons=() guards=() proxies=()
 for process in /proc/[0-9]*; do
     words=$({ tr "\0" " " <"$process/cmdline"; } 2>/dev/null) || continue
     case $words in
     "$sandbox"/*" serve "*) daemons+=("$process/smaps_rollup") ;;
     "$sandbox"/*" guard "*) guards+=("$process/smaps_rollup") ;;
+    "$sandbox"/*" proxy "*) proxies+=("$process/smaps_rollup") ;;
     esac
 done
-awk -v d="$(weigh "${daemons[@]}")" -v g="$(weigh "${guards[@]}")" -v n="${#daemons[@]}" -v b="$(stat -c %s "$work/stripped")" 'BEGIN {
-    node = (d + g) / n / 1024
-    printf "PSS of a node at idle, mean of %d: daemon %.1f MiB, guard %.1f MiB, both %.1f MiB (%s 40 MiB)\n",
-        n, d / n / 1024, g / n / 1024, node, node <= 40 ? "within" : "ABOVE"
+# Older programs have no proxy process.
+awk -v d="$(weigh "${daemons[@]}")" -v g="$(weigh "${guards[@]}")" -v p="$(weigh /dev/null "${proxies[@]}")" \
+    -v n="${#daemons[@]}" -v b="$(stat -c %s "$work/stripped")" 'BEGIN {
+    node = (d + g + p) / n / 1024
+    printf "PSS of a node at idle, mean of %d: daemon %.1f MiB, guard %.1f MiB, proxy %.1f MiB, together %.1f MiB (%s 40 MiB)\n",
+        n, d / n / 1024, g / n / 1024, p / n / 1024, node, node <= 40 ? "within" : "ABOVE"
     printf "binary, stripped: %.1f MB (%s 35 MB)\n", b / 1e6, b <= 35e6 ? "within" : "ABOVE" }'

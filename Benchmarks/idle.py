@@ -18,7 +18,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Tests", "Upgrade"))
 from upgrade import Cluster, become, wait
 
-ROLES = {"daemon": b"serve", "guard": b"guard"}
+ROLES = {"daemon": b"serve", "guard": b"guard", "proxy": b"proxy"}
 
 
 class Thread:

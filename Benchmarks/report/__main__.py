@@ -68,7 +68,8 @@ def measure(options, results):
             if status == sections.INTERRUPTED:
                 return status
             if status == 0:
-                print(table(json.loads((results / f"{name}.json").read_text()).get("rows") or []), flush=True)
+                found = json.loads((results / f"{name}.json").read_text())
+                print(*map(table, [found.get("rows") or [], *(found.get("tables") or {}).values()]), sep="\n\n", flush=True)
             worst = max(worst, abs(status))
     finally:
         shutil.rmtree(folder, ignore_errors=True)

@@ -12,8 +12,8 @@ from processes import Failure, processor_seconds, proportional_memory, together
 
 TITLE = "Footprint"
 SECONDS = 1200
-METHOD = """Three nodes of each product, idle in the same {seconds} s of each round: pgbastion's daemons and guards; Patroni, etcd and
-HAProxy; pg_auto_failover with its monitor. Processor time includes all processes of the PostgreSQL servers, where the checks run.
+METHOD = """Three nodes of each product, idle in the same {seconds} s of each round: pgbastion's daemons, guards and proxies; Patroni, etcd
+and HAProxy; pg_auto_failover with its monitor. Processor time includes all processes of the PostgreSQL servers, where the checks run.
 Memory is the proportional share of a node (PSS), without its server. Programs are timed as whole processes, in turn.
 `status` stands for what each product has for it: `patronictl list`, `pg_autoctl show state`."""
 

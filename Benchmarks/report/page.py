@@ -1,17 +1,20 @@
 """docs/performance.md, written anew from the figures that are there."""
 
+import itertools
 import json
 import math
 import pathlib
+import re
 
 from figures import is_kept, ratio
 from svg import bars, curves, number, plain
 
 TEMPLATE = pathlib.Path(__file__).with_name("performance.template")
+NOT_IN_LAST_RUN = " **Not part of the last run.**"
 
 
 def write_page(results, page, names):
-    """Tables and plots of every section; one without figures says so. Gives the path of the page."""
+    """Tables and plots of every section. One without figures keeps what the page has, or says so. Gives the path of the page."""
     found = {}
     for name in names:
         try:
@@ -21,19 +24,40 @@ def write_page(results, page, names):
     newest = max(found.values(), key=lambda section: section["run"], default=None)
     images = page.parent / "images"
     images.mkdir(parents=True, exist_ok=True)
+    text, previous = TEMPLATE.read_text().rstrip() + "\n", page.read_text() if page.exists() else ""
+    machine = newest["machine"] if newest else machine_of(previous)
+    parts = {name: section(found[name], newest, images) if name in found else kept(name, text, previous, machine) for name in names}
+    for name, part in {**parts, "machine": machine, "missed": missed(parts.values())}.items():
+        text = text.replace("{{" + name + "}}", part)
     for old in images.glob("performance-*.svg"):
-        old.unlink()
-    text = TEMPLATE.read_text().rstrip() + "\n"
-    text = text.replace("{{machine}}", newest["machine"] if newest else "none yet").replace("{{missed}}", missed(found.values()))
-    for name in names:
-        text = text.replace("{{" + name + "}}", section(found.get(name), newest, images))
+        if f"(images/{old.name})" not in text:
+            old.unlink()
     page.write_text(text)
     return page
 
 
-def section(found, newest, images):
-    if not found:
+def machine_of(page):
+    line = re.search(r"(?m)^Machine: (.*)\.$", page)
+    return line[1] if line else "none yet"
+
+
+def kept(name, template, previous, machine):
+    """A section as the previous page has it: a fresh checkout has no figures in .build."""
+    fixed, old = template.strip().split("\n\n"), previous.strip().split("\n\n")
+    heading = fixed[fixed.index("{{" + name + "}}") - 1]
+    parts = old[old.index(heading) + 1:] if heading in old else []
+    if len(parts) < 2 or not parts[1].startswith("Measured on"):
         return "Not measured yet."
+    method, origin, *rest = parts
+    if NOT_IN_LAST_RUN not in origin:
+        origin += NOT_IN_LAST_RUN
+    if machine_of(previous) != machine and "Another machine" not in origin:
+        origin += f" Another machine: {machine_of(previous)}."
+    figures = itertools.takewhile(lambda part: part.startswith(("|", "![", "### ")) and part not in fixed, rest)
+    return "\n\n".join([method, origin, *figures])
+
+
+def section(found, newest, images):
     parts = [found["method"].replace("\n", " ").strip(), source(found, newest)]
     if found.get("rows"):
         parts.append(table(found["rows"]))
@@ -68,7 +92,7 @@ def source(found, newest):
     busy = f"other programs took {found['others'] * 100:.0f} % of the processors"
     text = f"Measured on {found['when'][:10]}, {rounds}; {busy}."
     if found["run"] != newest["run"]:
-        text += " **Not part of the last run.**"
+        text += NOT_IN_LAST_RUN
     if found["machine"] != newest["machine"]:
         text += f" Another machine: {found['machine']}."
     if found.get("problems"):
@@ -115,10 +139,13 @@ def limit(one, kind):
     return {True: text, False: f"{text} **missed**", None: f"{text} (not measured)"}[is_kept(one, one[kind])]
 
 
-def missed(found):
-    """The limits that are not kept, for the head of the page."""
-    every = [one for section in found for rows in [section.get("rows") or [], *(section.get("tables") or {}).values()] for one in rows]
-    names = [one["figure"] for one in every if is_kept(one, one["must"]) is False]
+def missed(sections):
+    """The limits that are not kept, for the head of the page. Read from the tables, since a kept section has nothing else."""
+    limits = []
+    for head, _, *lines in (part.splitlines() for text in sections for part in text.split("\n\n") if part.startswith("| Figure |")):
+        if head.endswith("| Must | Goal |"):
+            limits += [(cells[1].strip(), cells[-3]) for cells in (line.split("|") for line in lines) if cells[-3].strip()]
+    names = [figure for figure, must in limits if "**missed**" in must]
     if not names:
         return "Every limit that was measured is kept."
-    return f"{len(names)} of {sum(one['must'] is not None for one in every)} limits are missed: {'; '.join(names)}."
+    return f"{len(names)} of {len(limits)} limits are missed: {'; '.join(names)}."

@@ -2,11 +2,13 @@
 
 import json
 import os
+import re
 import signal
 
 from lanes import TokenLane, get
 from processes import Failure, is_alive, run, start, started, wait, words
-from product import Product
+from product import TRUST, Product
+from Lab.wire import Session, SQLError
 
 
 class Pgbastion(Product):
@@ -43,17 +45,31 @@ class Pgbastion(Product):
         return json.loads(answer).get("data")
 
     def managers(self, number):
-        """The daemon and the guard."""
+        """The daemon, the guard and the proxy; an older program has its proxy in the daemon."""
         home, found = str(self.home(number)), []
         for process in started():
             line = words(process)
-            if line[1:2] in (["serve"], ["guard"]) and any(word.startswith(home) for word in line[2:]):
+            if line[1:2] in (["serve"], ["guard"], ["proxy"]) and any(word.startswith(home) for word in line[2:]):
                 found.append(process)
         return found
 
-    @staticmethod
-    def is_daemon(process):
-        return words(process)[1:2] == ["serve"]
+    def admit(self, first_rules=()):
+        """Clients of this machine need no password, unless one of `first_rules` matches. An older program has no cluster-wide rules."""
+        if not re.search(r"(?m)^ +hba\b", run(self.program, "--help")):
+            return super().admit(first_rules)
+        rules = self.folder / "rules.conf"
+        rules.write_text("\n".join(["local all all peer", *first_rules, TRUST, "host all all all scram-sha-256", ""]))
+        self.ask("hba", "set", "--file", rules, "--yes")
+        wait("the new rules apply on every node", 20, self.admits_everywhere)
+
+    def admits_everywhere(self):
+        try:
+            for number in self.numbers:
+                self.session(number).close()
+                Session(self.proxy(number), user="postgres").close()
+            return True
+        except (OSError, SQLError):
+            return False
 
     def start_node(self, number):
         started = start([self.program, "serve", "--config", self.configuration(number)], self.home(number) / "daemon.log")

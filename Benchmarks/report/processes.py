@@ -187,6 +187,17 @@ def processor_seconds(processes):
     return total / TICK
 
 
+def exact_processor_seconds(processes):
+    """CPU time of all threads, including those that have ended, in the scheduler's resolution rather than in ticks of 10 ms."""
+    total, library = 0, ctypes.CDLL(None)
+    for process in processes:
+        clock = ctypes.c_int()
+        if library.clock_getcpuclockid(process, ctypes.byref(clock)) != 0:
+            raise Failure(f"process {process} ended during the measurement")
+        total += time.clock_gettime(clock.value)
+    return total
+
+
 def proportional_memory(processes):
     """PSS in MiB: what several processes share is divided among them."""
     return _kibibytes(processes, "smaps_rollup", "Pss:") / 1024

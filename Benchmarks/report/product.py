@@ -12,6 +12,7 @@ from processes import Failure, below, is_server, kill, send, wait
 from Lab.wire import Session, SQLError
 
 TABLE = "ledger"
+TRUST = "host all all 127.0.0.1/32 trust"
 
 
 class Product:
@@ -38,11 +39,11 @@ class Product:
         """The superuser at the server of a node itself."""
         return Session(("127.0.0.1", self.server_port(number)), user="postgres", within=within)
 
-    def admit(self):
-        """Clients of this machine need no password."""
+    def admit(self, first_rules=()):
+        """Clients of this machine need no password, unless one of `first_rules` matches."""
         for number in self.numbers:
             rules = self.data(number) / "pg_hba.conf"
-            rules.write_text("host all all 127.0.0.1/32 trust\n" + rules.read_text())
+            rules.write_text("\n".join([*first_rules, TRUST, rules.read_text()]))
             send(self.postmaster(number), signal.SIGHUP)
 
     def prepare(self):

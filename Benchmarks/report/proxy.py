@@ -1,21 +1,30 @@
 """What the proxy costs, beside HAProxy and PgBouncer in front of the same server."""
 
+import collections
 import re
 import resource
 import select
 import time
 
-from figures import curve, row
+from figures import row
 from pgbastion import Pgbastion
-from processes import Failure, free_ports, is_alive, postgres_programs, processor_seconds, resident_memory, run, start, together, wait
+from processes import Failure, exact_processor_seconds, free_ports, postgres_programs, resident_memory, run, start, together, wait
 from Lab.wire import Session, SQLError
 
 TITLE = "Proxy"
 SECONDS = 900
-METHOD = """One PostgreSQL server, reached through pgbastion's proxy, HAProxy (mode `tcp`) and PgBouncer (session mode) in turn; `pgbench -S` on
-one million rows with 16 sessions, then with 8 that connect for each transaction, then a `COPY` of {megabytes} MB. Processor time is that of the
-proxy's process, which steadies on a busy machine; for pgbastion it includes the rest of the daemon. Idle sessions are logged in, and were held
-for {hold} s."""
+METHOD = """One PostgreSQL server is reached through pgbastion's proxy, HAProxy (mode `tcp`) and PgBouncer (session mode), in an order
+that reverses with each round. The load has a fixed rate, because the cost of a transaction depends on it: `pgbench -S -M prepared` at
+{transaction_rate:,} transactions a second over {clients} sessions, and {connection_rate} new connections a second with one transaction
+each, all logged in with SCRAM. With TLS, both sides of the proxy use `verify-full` and the node's certificate. PgBouncer reuses its
+server connections, which the proxy does not; "no reuse" is PgBouncer with `server_lifetime = 0`. CPU time is the scheduler's count for
+all threads, less what the idle processes use in the same time; for pgbastion it covers the proxy, the daemon and the guard. The `COPY`
+has {megabytes} MB. Idle sessions are logged in, and were held for {hold} s."""
+LEAST_ROUNDS = 5
+CLIENTS, TRANSACTION_RATE, TRANSACTION_SECONDS = 16, 4000, 3
+CONNECTION_RATE, CONNECTION_SECONDS = 32, 2.5
+USER, PASSWORD = "bench", "bench-password"
+NO_REUSE = "PgBouncer, no reuse"
 HAPROXY = """
 global
     maxconn 4000
@@ -30,116 +39,181 @@ listen postgres
 """
 PGBOUNCER = """
 [databases]
-postgres = host=127.0.0.1 port={server} user=postgres
+postgres = host=localhost port={server}
 [pgbouncer]
 listen_addr = 127.0.0.1
 listen_port = {port}
 unix_socket_dir =
-auth_type = any
+auth_type = scram-sha-256
+auth_file = {users}
 pool_mode = session
-max_client_conn = 4000
 default_pool_size = 100
+log_connections = 0
+log_disconnections = 0
+client_tls_sslmode = require
+client_tls_cert_file = {certificates}/node.crt
+client_tls_key_file = {certificates}/node.key
+server_tls_sslmode = verify-full
+server_tls_ca_file = {certificates}/authority.crt
 """
 # What an idle session takes of the server's machine, with a margin.
 BYTES_A_SESSION = 1_700_000
 
 
 class Way:
-    """A port in front of the server, and the process behind it."""
+    """A port in front of the server, and the processes behind it. With `authority`, clients use TLS and verify against that file."""
 
-    def __init__(self, name, port, process):
-        self.name, self.port, self.process = name, port, process
+    def __init__(self, name, port, processes, authority=None):
+        self.name, self.port, self.processes, self.has_tls = name, port, processes, bool(authority)
+        security = f"sslmode=verify-full sslrootcert={authority}" if authority else "sslmode=disable"
+        self.target = f"host=127.0.0.1 port={port} dbname=postgres user={USER} gssencmode=disable {security}"
+        # CPU seconds a second without clients.
+        self.idle_share = 0
 
-    def cost(self, body):
-        """Processor seconds of the proxy while `body` works, and what that gives."""
-        before = processor_seconds([self.process])
-        result = body()
-        return processor_seconds([self.process]) - before, result
+    def client(self, program, *options):
+        return run(f"{postgres_programs()}/{program}", *options, self.target, within=120, environment={"PGPASSWORD": PASSWORD})
+
+    def is_open(self):
+        try:
+            return self.client("psql", "-XAtwc", "SELECT 1").strip() == "1"
+        except Failure:
+            return False
+
+    def cost(self, program, *options):
+        """The CPU seconds that a client costs the proxy, and the seconds that it ran."""
+        began, before = time.monotonic(), exact_processor_seconds(self.processes)
+        self.client(program, *options)
+        used, seconds = exact_processor_seconds(self.processes) - before, time.monotonic() - began
+        return used - self.idle_share * seconds, seconds
 
 
 def measure(context):
-    context.say("a server and three proxies")
-    wanted = 300 if context.is_quick else 10_000
+    context.say("a server and its proxies")
     cluster = Pgbastion(context.folder / "pgbastion", context.program, nodes=1)
-    cluster.admit()
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-    count = min(wanted, int((available() - 4e9) / BYTES_A_SESSION), files // 2 - 300)
-    cluster.ask("pgconfig", "set", f"max_connections={count + 200}", "--yes")
-    cluster.ask("node", "restart", "node1", "--postgres", "--yes", within=120)
-    cluster.wait_whole()
-    ways = proxies(context.folder, cluster)
-    direct = cluster.server_port(1)
-    run(f"{postgres_programs()}/pgbench", "-i", "-q", "-s", "1" if context.is_quick else "10", *target(direct), within=120)
-    megabytes, seconds = (50, 1) if context.is_quick else (500, 4)
-    names = [way.name for way in ways]
-    work, rates, connections, copies = ({name: [] for name in [*names, "direct"]} for _ in range(4))
-    for number in range(context.rounds):
-        context.say(f"round {number + 1} of {context.rounds}")
-        rates["direct"].append(pgbench(direct, seconds, "-M", "prepared", "-c", "16", "-j", "2") / seconds)
-        for way in ways:
-            used, done = way.cost(lambda: pgbench(way.port, seconds, "-M", "prepared", "-c", "16", "-j", "2"))
-            work[way.name].append(used / done * 100_000)
-            rates[way.name].append(done / seconds)
-        for way in ways:
-            used, done = way.cost(lambda: pgbench(way.port, seconds, "-C", "-c", "8", "-j", "2"))
-            connections[way.name].append(used / done * 1000)
-        for way in ways:
-            used, _ = way.cost(lambda: copy(way.port, megabytes))
-            copies[way.name].append(used / megabytes * 1000)
+    cluster.admit([f"host all {USER} 127.0.0.1/32 scram-sha-256"])
+    ways = proxies(context, cluster)
+    ours, haproxy = ways[:2]
+    direct = Way("direct", cluster.server_port(1), [])
+    direct.client("pgbench", "-i", "-q", "-s", "1")
+    measure_idle_shares(ways)
+    rounds = 1 if context.is_quick else max(LEAST_ROUNDS, context.rounds)
+    megabytes, hold = (50, 1) if context.is_quick else (300, 10)
+    # By figure and whether TLS is used, then by proxy.
+    found = collections.defaultdict(lambda: collections.defaultdict(list))
+    steps = (
+        ("transaction", [way for way in ways if way.name != NO_REUSE], lambda way: transaction_microseconds(context, way)),
+        ("connection", ways, lambda way: connection_microseconds(context, way)),
+        ("copy", [ours, haproxy], lambda way: copy_seconds(way, megabytes)),
+        ("throughput", [ours, haproxy, direct], throughput))
+    for number in range(rounds):
+        context.say(f"round {number + 1} of {rounds}")
+        for figure, measured, step in steps:
+            for way in reversed(measured) if number % 2 else measured:
+                found[figure, way.has_tls][way.name].append(step(way))
     context.say("idle sessions")
-    hold = 5 if context.is_quick else 30
-    ours, haproxy, pgbouncer = ways
+    count = make_room(cluster, wanted=300 if context.is_quick else 10_000)
     few = min(count, 1000)
-    memory = {way.name: idle_memory(way, few) for way in (pgbouncer, haproxy)}
-    growth, lost, grown, memory["pgbastion"] = crowd(context, ours, direct, few, count, hold)
+    rival_memory = idle_memory(haproxy, few)
+    memory, lost, grown = hold_sessions(ours, few, count, hold)
 
-    def rivals(values, *more):
-        return {name: values[name] for name in ("HAProxy", "PgBouncer", *more)}
+    def compared(title, figure, has_tls, must=None, goal=None, higher=False):
+        rivals = dict(found[figure, has_tls])
+        return row(title, "", rivals.pop("pgbastion", []), rivals, must, goal, "ratio", higher)
 
     rows = [
-        row("processor time for 100,000 transactions, s", "", work["pgbastion"], rivals(work), 1.2, 0.85, "ratio"),
-        row("transactions a second", "", rates["pgbastion"], rivals(rates, "direct"), higher=True),
-        row("processor time for a connection, ms", "", connections["pgbastion"], rivals(connections), 1.5, 0.75, "ratio"),
-        row("processor time for a GB of `COPY`, s", "", copies["pgbastion"], rivals(copies), 1.0, 0.65, "ratio"),
-        row("memory for 1,000 idle sessions, MB", "", memory["pgbastion"], rivals(memory), 40, 15),
+        compared("CPU time per transaction, µs", "transaction", False, must=1.0),
+        compared("CPU time per connection, µs", "connection", False, must=1.0),
+        compared("CPU time per GB of `COPY`, s", "copy", False, must=1.0, goal=0.65),
+        compared("transactions a second, rate not limited", "throughput", False, higher=True),
+        row("memory for 1,000 idle sessions, MB", "", memory, {"HAProxy": rival_memory}, 40, 15),
         row(f"{count:,} idle sessions: refused or lost", "", lost, None, 0, 0),
         row(f"{count:,} idle sessions: growth while held, MB", "", grown),
     ]
-    return {"rows": rows, "method": METHOD.format(megabytes=megabytes, hold=hold), "plots": [growth]}
+    encrypted = [
+        compared("CPU time per transaction with TLS, µs", "transaction", True, must=1.0),
+        compared("CPU time per connection with TLS, µs", "connection", True, must=1.0),
+    ]
+    method = METHOD.format(
+        transaction_rate=TRANSACTION_RATE, clients=CLIENTS, connection_rate=CONNECTION_RATE, megabytes=megabytes, hold=hold)
+    return {"rows": rows, "tables": {"With TLS": encrypted}, "method": method, "rounds": rounds}
 
 
-def proxies(folder, cluster):
-    """pgbastion's own, HAProxy and PgBouncer."""
-    found = [Way("pgbastion", cluster.proxy(1)[1], next(one for one in cluster.managers(1) if cluster.is_daemon(one)))]
-    for name, program, text, port in zip(("HAProxy", "PgBouncer"), (["haproxy", "-db", "-f"], ["pgbouncer"]), (HAPROXY, PGBOUNCER), free_ports(2)):
-        file = folder / f"{name}.conf"
-        file.write_text(text.format(port=port, server=cluster.server_port(1)))
-        found.append(Way(name, port, start([f"/usr/sbin/{program[0]}", *program[1:], file], folder / f"{name}.log").pid))
-        wait(f"{name} listens", 10, lambda: is_open(port))
-    return found
+def proxies(context, cluster):
+    """pgbastion and HAProxy without TLS, then pgbastion and PgBouncer with it."""
+    folder, certificates = context.folder, cluster.home(1) / "state/certificates"
+    authority, users = certificates / "authority.crt", folder / "users.txt"
+    session = wait("a session with the server", 10, lambda: try_session(cluster.server_port(1)))
+    session.query(f"CREATE ROLE {USER} LOGIN PASSWORD '{PASSWORD}'; GRANT ALL ON SCHEMA public TO {USER}")
+    # With the stored secret rather than the password, PgBouncer does not derive a key at each login.
+    secret = session.query(f"SELECT rolpassword FROM pg_authid WHERE rolname = '{USER}'")[0][0][0]
+    session.close()
+    users.write_text(f'"{USER}" "{secret}"\n')
+
+    def rival(name, command, text, authority=None):
+        (port,) = free_ports(1)
+        file = folder / f"{port}.conf"
+        file.write_text(text.format(port=port, server=cluster.server_port(1), users=users, certificates=certificates))
+        way = Way(name, port, [start([*command, file], folder / f"{port}.log").pid], authority)
+        wait(f"{name} admits a client", 20, way.is_open)
+        return way
+
+    plain, encrypted = (Way("pgbastion", cluster.proxy(1)[1], cluster.managers(1), file) for file in (None, authority))
+    wait("the proxy admits a client", 20, plain.is_open)
+    ways = [plain, rival("HAProxy", ["/usr/sbin/haproxy", "-db", "-f"], HAPROXY)]
+    if encrypted.is_open():
+        ways.append(encrypted)
+    else:
+        context.note("this program's proxy does not accept TLS")
+    pgbouncer = ["/usr/sbin/pgbouncer"]
+    return ways + [
+        rival("PgBouncer", pgbouncer, PGBOUNCER, authority), rival(NO_REUSE, pgbouncer, PGBOUNCER + "server_lifetime = 0\n", authority)]
 
 
-def is_open(port):
-    try:
-        Session(("127.0.0.1", port), user="postgres").close()
-        return True
-    except (OSError, SQLError):
-        return False
+def measure_idle_shares(ways):
+    """The least of several periods: one that includes a rare background task would flatter its proxy."""
+    shares = []
+    for _ in range(3):
+        began, before = time.monotonic(), [exact_processor_seconds(way.processes) for way in ways]
+        time.sleep(2)
+        seconds = time.monotonic() - began
+        shares.append([(exact_processor_seconds(way.processes) - then) / seconds for way, then in zip(ways, before, strict=True)])
+    for way, measured in zip(ways, zip(*shares, strict=True), strict=True):
+        way.idle_share = min(measured)
 
 
-def target(port):
-    return ["-h", "127.0.0.1", "-p", port, "-U", "postgres", "postgres"]
+def transaction_microseconds(context, way):
+    each = TRANSACTION_RATE * TRANSACTION_SECONDS // CLIENTS
+    options = ("-S", "-n", "-M", "prepared", "-c", CLIENTS)
+    # The same sessions with one transaction each: what their logins cost is no part of this figure.
+    logins, login_seconds = way.cost("pgbench", *options, "-t", 1)
+    used, seconds = way.cost("pgbench", *options, "-R", TRANSACTION_RATE, "-t", each + 1)
+    check_pace(context, way, "transactions", seconds - login_seconds, TRANSACTION_SECONDS)
+    return (used - logins) / (each * CLIENTS) * 1e6
 
 
-def pgbench(port, seconds, *options):
-    """Transactions that it finished."""
-    answer = run(f"{postgres_programs()}/pgbench", "-S", "-n", "-T", seconds, *options, *target(port), within=seconds + 60)
-    return int(re.search(r"actually processed: (\d+)", answer).group(1))
+def connection_microseconds(context, way):
+    clients = 2
+    each = int(CONNECTION_RATE * CONNECTION_SECONDS) // clients
+    used, seconds = way.cost("pgbench", "-S", "-n", "-C", "-c", clients, "-j", clients, "-R", CONNECTION_RATE, "-t", each)
+    check_pace(context, way, "connections", seconds, CONNECTION_SECONDS)
+    # pgbench opens one more connection to look at its tables.
+    return used / (each * clients + 1) * 1e6
 
 
-def copy(port, megabytes):
+def check_pace(context, way, what, seconds, planned):
+    """pgbench spaces transactions randomly, so only a much longer run shows that the machine could not keep the rate."""
+    problem = f"{way.name}{' with TLS' if way.has_tls else ''} fell behind the rate of {what}"
+    if seconds > 1.75 * planned and problem not in context.problems:
+        context.note(problem)
+
+
+def copy_seconds(way, megabytes):
     query = f"COPY (SELECT repeat('x', 999) FROM generate_series(1, {megabytes * 1000})) TO STDOUT"
-    run(f"{postgres_programs()}/psql", "-XAtq", "-c", query, "-o", "/dev/null", *target(port), within=120)
+    return way.cost("psql", "-XAtq", "-c", query, "-o", "/dev/null")[0] / megabytes * 1000
+
+
+def throughput(way):
+    return float(re.search(r"tps = ([\d.]+)", way.client("pgbench", "-S", "-n", "-M", "prepared", "-c", CLIENTS, "-j", 2, "-T", 1))[1])
 
 
 # Idle sessions
@@ -151,17 +225,27 @@ def available():
         return next(int(line.split()[1]) * 1024 for line in file if line.startswith("MemAvailable"))
 
 
+def make_room(cluster, wanted):
+    """Restarts the server with room for as many of the wanted sessions as this machine holds, and returns their number."""
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+    count = min(wanted, int((available() - 4e9) / BYTES_A_SESSION), files // 2 - 300)
+    cluster.ask("pgconfig", "set", f"max_connections={count + 200}", "--yes")
+    cluster.ask("node", "restart", "node1", "--postgres", "--yes", within=120)
+    cluster.wait_whole()
+    return count
+
+
+def try_session(port):
+    try:
+        return Session(("127.0.0.1", port), user="postgres", within=30)
+    except (OSError, SQLError):
+        return None
+
+
 def open_sessions(port, count):
     """Logged in, by eight clients at once; those that were refused are missing."""
-    def some(number):
-        found = []
-        for _ in range(number, count, 8):
-            try:
-                found.append(Session(("127.0.0.1", port), user="postgres", within=30))
-            except (OSError, SQLError):
-                continue
-        return found
-    return [session for sessions in together(*[lambda number=number: some(number) for number in range(8)]) for session in sessions]
+    shares = together(*[lambda first=first: [try_session(port) for _ in range(first, count, 8)] for first in range(8)])
+    return [session for share in shares for session in share if session]
 
 
 def are_silent(sessions):
@@ -172,40 +256,33 @@ def are_silent(sessions):
     return len(sessions) - len(poll.poll(0))
 
 
-def idle_memory(way, count):
-    """MB of the proxy for a thousand sessions."""
-    before = resident_memory([way.process])
+def megabytes_used(way):
+    return resident_memory(way.processes) * 1.048576
+
+
+def weigh_sessions(way, count):
+    """Opens idle sessions. Returns them, and the proxy's MB for a thousand."""
+    before = megabytes_used(way)
     sessions = open_sessions(way.port, count)
-    after = resident_memory([way.process])
-    for session in sessions:
-        session.close()
     if len(sessions) < count:
         raise Failure(f"{way.name} held {len(sessions)} of {count} sessions")
-    return (after - before) * 1.048576 * 1000 / count
+    return sessions, (megabytes_used(way) - before) * 1000 / count
 
 
-def crowd(context, way, direct, few, most, hold):
-    """More and more idle sessions: what the same work costs beside them, and what became of them."""
-    sessions, points, memory, empty = [], [], None, resident_memory([way.process])
-    for level in sorted({10, 100, few, most}):
-        sessions += open_sessions(way.port, level - len(sessions))
-        if level == few:
-            memory = (resident_memory([way.process]) - empty) * 1.048576 * 1000 / few
-        context.say(f"{len(sessions):,} idle sessions")
-        costs = []
-        for _ in range(context.rounds):
-            used, done = way.cost(lambda: pgbench(way.port, 2, "-M", "prepared", "-c", "16", "-j", "2"))
-            costs.append(used / done * 100_000)
-        points.append((level, costs))
-    full = resident_memory([way.process])
-    time.sleep(hold)
-    grown = (resident_memory([way.process]) - full) * 1.048576
-    lost = most - are_silent(sessions)
+def idle_memory(way, count):
+    sessions, memory = weigh_sessions(way, count)
     for session in sessions:
         session.close()
-    if not is_alive(way.process):
-        raise Failure("the daemon did not survive its idle sessions")
-    plot = curve(
-        "proxy", "Processor time of the proxy beside idle sessions", "idle sessions", "seconds for 100,000 transactions", {"pgbastion": points},
-        logarithmic=True)
-    return plot, lost, max(0, grown), memory
+    return memory
+
+
+def hold_sessions(way, few, most, seconds):
+    """MB for a thousand sessions, how many of `most` were refused or lost, and the MB by which the proxy grew while it held them."""
+    sessions, memory = weigh_sessions(way, few)
+    sessions += open_sessions(way.port, most - few)
+    full = megabytes_used(way)
+    time.sleep(seconds)
+    grown, lost = megabytes_used(way) - full, most - are_silent(sessions)
+    for session in sessions:
+        session.close()
+    return memory, lost, max(0, grown)
