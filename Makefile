@@ -10,14 +10,16 @@ EXAMPLES ?= 20
 MINUTES ?= 10
 # Major versions of PostgreSQL for `make test-postgres`; `make test` looks at the newest one beside Debian's.
 VERSIONS ?= 14 15 16 17 18
-# Of `make test-slots`.
+# Of `make test-slots`; `make test-clients` takes 50 unless SWITCHOVERS is given.
 SWITCHOVERS ?= 100
 KILLS ?= 30
 # Of `make test-recovery`: seeded fault sequences, labs that run at once, and a regular expression for the names of the tests.
 SEQUENCES ?= 100
 JOBS ?= $(shell echo $$((2 * $$(nproc))))
 FILTER ?=
-# Set SEED to run one seed of the simulator, of `make chaos` or of `make test-recovery` again.
+# Of `make test-clients`: some of the parts that Tests/Clients/run.py lists.
+PARTS ?=
+# Set SEED to run one seed of the simulator, of `make chaos`, `make test-clients` or `make test-recovery` again.
 SEED ?=
 # Of `make runbooks` and `make test-recovery`: the program of release a2fb647, for the upgrade runbooks. It may be packed with xz.
 OLD_PROGRAM ?=
@@ -36,7 +38,9 @@ BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev 
 PACKAGES = $(BUILD_PACKAGES) postgresql postgresql-contrib pgbackrest \
 	jq curl procps iproute2 iputils-ping tcpdump util-linux openssl \
 	zsh fish groff-base prometheus chromium python3 python3-venv openssh-server openssh-client netcat-openbsd iptables \
-	lintian systemd-container barman barman-cli rclone age rsync shellcheck
+	lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg
+# What `make test-clients` needs besides. It unpacks Debian's node-pg into .build/clients.
+CLIENT_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-java libhikaricp-java libslf4j-java
 # What `make test-deb` needs besides: it installs packages on machines of its own.
 DEB_PACKAGES = debootstrap buildah
 AS_ROOT = $(shell [ "$$(id -u)" = 0 ] || echo sudo)
@@ -51,7 +55,7 @@ RESULTS = .build/packages
 RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld
 
 .PHONY: help begin setup build program tests demo test lint format docs simulate mutations fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
-	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-recovery lab-package
+	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-clients test-recovery lab-package
 
 help:
 	@echo "make setup      install the Debian packages that are missing"
@@ -72,6 +76,7 @@ help:
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
+	@echo "make test-clients  five drivers through SWITCHOVERS=50 and daemon restarts, session state, access rules, PgBouncer: PARTS=\"state\", SEED=n"
 	@echo "make test-upgrade-from PROGRAM=path  a cluster of an older program is upgraded node by node under load"
 	@echo "make runbooks OLD_PROGRAM=path  every runbook: simulated, in a sandbox, then on machines with the package and sshd (as root)"
 	@echo "make conformance  schemathesis against the API: EXAMPLES=20 per operation"
@@ -81,8 +86,8 @@ help:
 	@echo "make clean      remove what was built"
 
 # Idempotent, and silent when nothing is missing. Debian would create and start a cluster of its own on port 5432
-# when PostgreSQL is installed: it is told not to before that happens. Prometheus, sshd and Barman are for tests only: no service or
-# cron job is left.
+# when PostgreSQL is installed: it is told not to before that happens. Prometheus, sshd, PgBouncer and Barman are for tests only: no
+# service or cron job is left.
 setup:
 	@missing=""; \
 	for package in $(PACKAGES); do \
@@ -103,6 +108,9 @@ setup:
 	esac; \
 	case "$$missing " in *" openssh-server "*) \
 		[ ! -d /run/systemd/system ] || $(AS_ROOT) systemctl disable -q --now ssh;; \
+	esac; \
+	case "$$missing " in *" pgbouncer "*) \
+		[ ! -d /run/systemd/system ] || $(AS_ROOT) systemctl disable -q --now pgbouncer;; \
 	esac; \
 	case "$$missing " in *" barman "*) $(AS_ROOT) rm -f /etc/cron.d/barman;; esac; \
 	exit $$status
@@ -147,6 +155,7 @@ test-program: lab-package
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/consumers.py $(PROGRAM) 15 $(lastword $(VERSIONS))
+	@Tests/run.sh "clients: TLS, access rules, moved sessions, a daemon restart, in short" Tests/Clients/run.py --short --seed 1 $(PROGRAM)
 	@Tests/run.sh "conformance of the API, in short" bash Tests/Conformance/run.sh $(PROGRAM) 1
 	@Tests/run.sh "the Debian package: contents, manual, quoted commands, lintian" bash Tests/Packages/package.sh $(INSTALL_BUILD)
 	@Tests/run.sh "random faults on three machines, in short (as root)" \
@@ -206,6 +215,11 @@ test-slots: export KILLS := $(KILLS)
 test-slots: setup program
 	@Tests/run.sh "readers of changes: $(SWITCHOVERS) switchovers, $(KILLS) lost machines" \
 		Tests/Postgres/consumers.py $(PROGRAM) $(if $(filter file,$(origin VERSIONS)),15 $(lastword $(VERSIONS)),$(VERSIONS))
+
+test-clients: setup program
+	@$(MAKE) --no-print-directory setup PACKAGES="$(CLIENT_PACKAGES)"
+	@Tests/run.sh "clients" Tests/Clients/run.py $(if $(filter file,$(origin SWITCHOVERS)),,--switchovers $(SWITCHOVERS)) \
+		$(if $(SEED),--seed $(SEED)) $(PROGRAM) $(PARTS)
 
 # Who only wants to see it needs no optimised core; after `make build` it is there.
 ifeq ($(wildcard .build/debug/pgbastion),)

@@ -1,0 +1,191 @@
+"""What a switchover does to a session: its state moves with it, or the session ends with 57P01. State is never lost silently."""
+
+import contextlib
+import dataclasses
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+from cluster import Failure, wait
+from deployment import PASSWORD, USER, expect
+from Lab.wire import SQLError
+
+MOVES, ENDS, EITHER = "moves", "ends", "moves or ends"
+BIGINT_OID = 20
+SCHEMA = [
+    f"CREATE ROLE administrator LOGIN SUPERUSER PASSWORD '{PASSWORD}'",
+    f"CREATE ROLE clerk ROLE {USER}",
+    f"SET ROLE {USER}",
+    "CREATE SCHEMA sales",
+    "CREATE TABLE notes (note text)",
+    "CREATE FUNCTION choose_tenant(id text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN PERFORM set_config('app.tenant', id, false); END $$",
+]
+
+
+@dataclasses.dataclass
+class Case:
+    """`setup` and `check` are SQL, or functions of the connection. After a move, `check` must return `expected`."""
+
+    name: str
+    fate: str
+    setup: list[str | Callable]
+    check: str | Callable = "SELECT 1"
+    expected: str = "1"
+    user: str = USER
+    parameters: dict[str, str] | None = None
+
+
+def bind_tenant(connection):
+    connection.prepare("tenant", "SELECT set_config($1, $2, false)")
+    connection.execute("tenant", "app.tenant", "7")
+
+
+CASES = [
+    Case("no state", MOVES, []),
+    Case("search_path", MOVES, ["SET search_path = sales, public"], "SELECT current_schemas(false)", "{sales,public}"),
+    Case("statement_timeout", MOVES, ["SET statement_timeout = '42s'"], "SHOW statement_timeout", "42s"),
+    Case("client_encoding", MOVES, ["SET client_encoding = LATIN1"], "SHOW client_encoding", "LATIN1"),
+    Case("TimeZone", MOVES, ["SET TIME ZONE 'Asia/Tokyo'"], "SHOW TimeZone", "Asia/Tokyo"),
+    Case("a value with quotes", MOVES, [r"SET application_name = 'it''s \ $$'"], "SHOW application_name", r"it's \ $$"),
+    Case("a rolled back SET", MOVES, ["SET work_mem = '5MB'", "BEGIN", "SET work_mem = '6MB'", "ROLLBACK"], "SHOW work_mem", "5MB"),
+    Case("the value that RESET restores", MOVES, ["SET work_mem = '9MB'"],
+         "SELECT setting || ' ' || reset_val FROM pg_settings WHERE name = 'work_mem'", "9216 7168",
+         parameters={"options": "-c work_mem=7MB"}),
+    Case("SET ROLE", MOVES, ["SET ROLE clerk"], "SELECT session_user || ' ' || current_user", "app clerk"),
+    Case("SET SESSION AUTHORIZATION", MOVES, ["SET SESSION AUTHORIZATION app"], "SELECT session_user || ' ' || current_user", "app app",
+         user="administrator"),
+    Case("a superuser's setting, SET SESSION AUTHORIZATION and SET ROLE", MOVES,
+         ["SET log_min_duration_statement = '1h'", "SET SESSION AUTHORIZATION app", "SET ROLE clerk"],
+         "SELECT concat_ws(' ', session_user, current_user, current_setting('log_min_duration_statement'))", "app clerk 1h",
+         user="administrator"),
+    Case("a statement prepared by Parse", MOVES, [lambda connection: connection.prepare("p", "SELECT pg_typeof($1)", [BIGINT_OID])],
+         lambda connection: connection.execute("p", "1"), "bigint"),
+    Case("PREPARE", MOVES, ["PREPARE twice (int) AS SELECT 2 * $1"], "EXECUTE twice(21)", "42"),
+    Case("a deallocated statement", MOVES, ["PREPARE gone AS SELECT 1", "DEALLOCATE gone"],
+         "SELECT count(*) FROM pg_prepared_statements WHERE name = 'gone'", "0"),
+    Case("SET LOCAL app.tenant", MOVES, ["BEGIN", "SET LOCAL app.tenant = '7'", "COMMIT"],
+         "SELECT coalesce(current_setting('app.tenant', true), '')", ""),
+    # PostgreSQL keeps the whole query string as the statement's text: replaying it would insert the row again.
+    Case("PREPARE among other statements", EITHER,
+         ["INSERT INTO notes VALUES ('once'); PREPARE counted AS SELECT count(*) FROM notes WHERE note = 'once'"], "EXECUTE counted"),
+    Case("LISTEN", ENDS, ["LISTEN orders"]),
+    Case("an advisory lock", ENDS, ["SELECT pg_advisory_lock(7)"]),
+    Case("a temporary table", ENDS, ["CREATE TEMPORARY TABLE basket (item int)"]),
+    Case("a held cursor", ENDS, ["DECLARE items CURSOR WITH HOLD FOR SELECT 1"]),
+    Case("SET app.tenant", ENDS, ["SET app.tenant = '7'"]),
+    Case("app.tenant by set_config", ENDS, ["SELECT set_config('app.tenant', '7', false)"]),
+    Case("app.tenant by a bound parameter", ENDS, [bind_tenant]),
+    Case("app.tenant in a PL/pgSQL function", ENDS, ["SELECT choose_tenant('7')"]),
+]
+
+
+def session_state(deployment, _options):
+    deployment.sql(*SCHEMA)
+    with contextlib.ExitStack() as stack:
+        def connect(number, **options):
+            return stack.enter_context(contextlib.closing(deployment.connect(deployment.nodes[number % 3], **options)))
+
+        sessions = [(case, connect(number, user=case.user, parameters=case.parameters)) for number, case in enumerate(CASES)]
+        for case, connection in sessions:
+            for step in case.setup:
+                perform(connection, step)
+        problems = []
+        # The second switchover moves sessions whose state the proxy itself has restored.
+        for switch_over in (switch_over_with_short_transaction, switch_over_with_long_transaction):
+            problems += switch_over(deployment, connect)
+            sessions, found = check_sessions(sessions, deployment.primary())
+            problems += found
+            deployment.wait_until_healthy()
+        expect(not problems, "".join(f"\n  {problem}" for problem in problems))
+        cancel_statement(deployment, connection=sessions[0][1])
+    notes = sorted(note for (note,) in deployment.sql("SELECT note FROM notes"))
+    expect(notes == ["once", "short"], f"expected one row of the query string and one of the short transaction, found {notes}")
+    return f"{len(sessions)} kinds of sessions moved twice, {len(CASES) - len(sessions)} ended with 57P01"
+
+
+def perform(connection, step):
+    return step(connection) if callable(step) else connection.value(step)
+
+
+def check_sessions(sessions, primary):
+    """Returns the sessions that have moved, and what is wrong."""
+    moved, problems = [], []
+    for case, connection in sessions:
+        try:
+            port, value = connection.value("SHOW port"), perform(connection, case.check)
+        except (OSError, SQLError) as error:
+            if case.fate == MOVES or not is_shutdown(error):
+                problems.append(f"{case.name}: expected that the session {case.fate}, got {error}")
+            continue
+        if case.fate == ENDS:
+            problems.append(f"{case.name}: the session continues without an error")
+        elif (port, value) != (str(primary.port), case.expected):
+            problems.append(f"{case.name}: expected {case.expected!r} on port {primary.port}, got {value!r} on port {port}")
+        else:
+            moved.append((case, connection))
+    return moved, problems
+
+
+def is_shutdown(error):
+    return isinstance(error, ConnectionError) and str(error).startswith("57P01")
+
+
+def switch_over_with_short_transaction(deployment, connect):
+    """A transaction that is open when the proxies begin to hold statements still commits, and its session then moves."""
+    connection, observer = connect(1), connect(2)
+    connection.value("BEGIN; INSERT INTO notes VALUES ('short')")
+    problems = []
+    with ThreadPoolExecutor() as pool:
+        switchover = pool.submit(deployment.switch_over)
+        wait("the switchover holds statements", 60, lambda: switchover.done() or is_held(observer))
+        try:
+            connection.value("COMMIT")
+            port = switchover.result().port
+            expect(connection.value("SHOW port") == str(port), "a session stayed on the old primary after its transaction")
+        except (OSError, SQLError) as error:
+            problems.append(f"a transaction within the drain timeout: {error}")
+        switchover.result()
+    return problems
+
+
+def is_held(connection):
+    try:
+        connection.value("SELECT 1", within=0.5)
+        return False
+    except TimeoutError:
+        return True
+
+
+def switch_over_with_long_transaction(deployment, connect):
+    """Transactions that outlast the drain timeout are cut, whether idle or busy, and the switchover completes."""
+    idle, busy = connect(0), connect(1)
+    idle.value("BEGIN; INSERT INTO notes VALUES ('idle')")
+    problems = []
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(busy.value, "INSERT INTO notes SELECT 'busy' FROM pg_sleep(600)", within=90)
+        wait_until_sleeping(deployment)
+        deployment.switch_over()
+        if not isinstance(running.exception(), ConnectionError):
+            problems.append(f"a statement beyond the drain timeout: expected a closed session, got {running.exception()!r}")
+    try:
+        idle.value("COMMIT")
+        problems.append("an idle transaction beyond the drain timeout: COMMIT succeeded")
+    except (OSError, SQLError) as error:
+        if not is_shutdown(error):
+            problems.append(f"an idle transaction beyond the drain timeout: expected 57P01, got {error}")
+    return problems
+
+
+def cancel_statement(deployment, connection):
+    """The key that the client got from the first primary cancels a statement on the third."""
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(connection.value, "SELECT pg_sleep(20)")
+        wait_until_sleeping(deployment)
+        connection.cancel()
+        error = running.exception()
+    if not isinstance(error, SQLError) or error.code != "57014":
+        raise Failure(f"a cancel request after a move: expected 57014, got {error!r}")
+    expect(connection.value("SELECT 1") == "1", "the session is unusable after a cancel request")
+
+
+def wait_until_sleeping(deployment):
+    wait("pg_sleep runs", 20, lambda: deployment.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
