@@ -96,10 +96,10 @@ let package = Package(
         .target(name: "Guard", dependencies: ["ClusterModel", "FailoverCore", "CLinux"], swiftSettings: strict),
         .target(
             name: "ProxyServer",
-            dependencies: ["ClusterModel", "AccessRules", nio("NIOCore"), nio("NIOPosix")],
+            dependencies: ["ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", nio("NIOCore")],
             swiftSettings: strict),
         .target(name: "VirtualIP", dependencies: ["ClusterModel", "CLinux"], swiftSettings: strict),
-        .target(name: "ConfigFiles", dependencies: ["ClusterModel", "CLibYAML"], swiftSettings: compact),
+        .target(name: "ConfigFiles", dependencies: ["ClusterModel", "AccessRules", "CLibYAML"], swiftSettings: compact),
         .target(
             name: "Telemetry",
             dependencies: [
@@ -181,7 +181,10 @@ let package = Package(
             name: "GuardTests", dependencies: ["Guard", "ClusterModel", "FailoverCore", "PostgresTestKit", "RaftCore", "Waiting"],
             swiftSettings: quick),
         .testTarget(
-            name: "ProxyServerTests", dependencies: ["ProxyServer", "ClusterModel", "RaftCore", nio("NIOCore"), nio("NIOPosix")],
+            name: "ProxyServerTests",
+            dependencies: [
+                "ProxyServer", "AccessRules", "Secrecy", "Digests", "ClusterModel", "RaftCore", nio("NIOCore"), nio("NIOPosix"),
+            ],
             swiftSettings: quick),
         .testTarget(
             name: "VirtualIPTests", dependencies: ["VirtualIP", "ClusterModel", "CLinux", "PostgresTestKit"],

@@ -10,7 +10,9 @@
 
 // What OpenSSL defines as macros with arguments is not imported into Swift.
 
+// A higher minimum of the system (openssl.cnf) stays.
 static inline int pgb_tls_set_minimum(SSL_CTX *context, int version) {
+    if (SSL_CTX_get_min_proto_version(context) > version) return 1;
     return (int)SSL_CTX_set_min_proto_version(context, version);
 }
 
@@ -28,6 +30,27 @@ static inline void pgb_tls_shake_hands_once(SSL_CTX *context) {
 
 static inline int pgb_tls_set_server_name(SSL *connection, const char *name) {
     return (int)SSL_set_tlsext_host_name(connection, name);
+}
+
+static inline int pgb_select_postgresql(
+    SSL *connection, const unsigned char **chosen, unsigned char *length, const unsigned char *offered, unsigned int count, void *unused) {
+    static const unsigned char protocol[] = "\x0apostgresql";
+    int result = SSL_select_next_proto((unsigned char **)chosen, length, protocol, sizeof protocol - 1, offered, count);
+    return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+// A client that offers only other protocols by ALPN is refused.
+static inline void pgb_tls_accept_postgresql(SSL_CTX *context) {
+    SSL_CTX_set_alpn_select_cb(context, pgb_select_postgresql, NULL);
+}
+
+// Writes at most EVP_MAX_MD_SIZE bytes and returns their number; 0 if the signature has no hash function.
+static inline unsigned int pgb_certificate_binding(X509 *certificate, unsigned char *hash) {
+    int kind = NID_undef;
+    unsigned int count = 0;
+    if (X509_get_signature_info(certificate, &kind, NULL, NULL, NULL) != 1) return 0;
+    const EVP_MD *digest = kind == NID_md5 || kind == NID_sha1 ? EVP_sha256() : EVP_get_digestbynid(kind);
+    return digest && X509_digest(certificate, digest, hash, &count) == 1 ? count : 0;
 }
 
 // An empty buffer is "nothing yet", not the end.

@@ -7,6 +7,8 @@ package enum NodeRequest: Sendable, Codable, Hashable {
     case view
     /// Sessions of the node's proxy.
     case connections
+    /// The same one by one.
+    case clients
     /// The node's Prometheus page.
     case metrics
     /// Reads the configuration file again.
@@ -43,6 +45,7 @@ package enum NodeRequest: Sendable, Codable, Hashable {
         switch self {
         case .view: "view"
         case .connections: "connections"
+        case .clients: "clients"
         case .metrics: "metrics"
         case .logs: "logs"
         case .memory: "memory"
@@ -66,6 +69,7 @@ package enum NodeReply: Sendable, Codable, Hashable {
     case changed(ClusterReply)
     case view(ClusterView)
     case connections([ProxySessions])
+    case clients([ProxiedClient])
     case text(String)
     case logs([LogRecord])
     case memory(ClusterMemory)

@@ -1,5 +1,5 @@
 /// Where client sessions go now, as one node's proxy must act on it (PX1).
-package struct RoutingTable: Sendable, Hashable {
+package struct RoutingTable: Sendable, Hashable, Codable {
     /// PX1: the token whose primary is meant. Sessions to the primary made under a lower epoch are cut.
     package var epoch: FencingToken
     package var primary: Backend?
@@ -17,20 +17,34 @@ package struct RoutingTable: Sendable, Hashable {
     /// The servers have TLS for the members' own connections only: clients that ask for it hear "no", as without it. So the proxy can
     /// still read when a session is idle, and say why one ends (PX3, PX6).
     package var isPlain = false
+    /// PX11: the proxy applies `pg_hba.conf` to the client's own address.
+    package var enforcesAccess: Bool = false
+    /// PX14: a switchover that has not yet given the clients a primary.
+    package var switchover: Switchover?
 
-    package struct Drain: Sendable, Hashable {
+    package struct Switchover: Sendable, Hashable, Codable {
+        package var id: String
+        package var target: Backend
+
+        package init(id: String, target: Backend) {
+            self.id = id
+            self.target = target
+        }
+    }
+
+    package struct Drain: Sendable, Hashable, Codable {
         package var limit: Duration?
         package init(limit: Duration?) { self.limit = limit }
     }
 
-    package enum WithoutPrimary: Sendable, Hashable {
+    package enum WithoutPrimary: Sendable, Hashable, Codable {
         /// Refuse at once with 57P03 and this reason.
         case refuse(String)
         /// Inside a switchover: hold the session, at most 5 s (PX3).
         case hold
     }
 
-    package struct Backend: Sendable, Hashable {
+    package struct Backend: Sendable, Hashable, Codable {
         package var node: NodeName
         package var host: String
         package var port: Int

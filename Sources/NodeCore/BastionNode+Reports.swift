@@ -17,6 +17,7 @@ extension BastionNode {
         own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
+        own.proxy = proxyReport
         guard let trigger = reportSchedule.beginReportIfDue(own, now: now) else { return broadcast() }
         own = reports.recordLocal(own, term: raft.term, startedAt: startedAt, now: now)
         if trigger == .change { reportSchedule.requestBroadcast() }
@@ -41,6 +42,7 @@ extension BastionNode {
         own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
+        own.proxy = proxyReport
         guard reportSchedule.beginReportIfDue(own, now: now) != nil else { return }
         own = reports.recordLocal(own, term: raft.term, startedAt: startedAt, now: now)
         tellLeader(own, lane: .report)

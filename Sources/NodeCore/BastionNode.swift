@@ -22,6 +22,7 @@ package struct BastionNode: Sendable {
     package internal(set) var facts: PostgresFacts?
     package internal(set) var pledgedBallot: FencingToken
     private(set) var provenPeers: [MemberID] = []
+    var proxyReport: ProxyReport?
     private(set) var offeredAuthority: AuthorityOffer?
 
     // Components: each owns its state, and none knows the node.
@@ -167,6 +168,7 @@ package struct BastionNode: Sendable {
         case .guardReported(let report): guardReported(report)
         case .guardLost: guardStatus = nil
         case .addressReported(let status): address?.record(status, effects: &effects)
+        case .proxyReported(let report): proxyReport = report
         case .peersProven(let members): provenPeers = members.sorted()
         case .authorityOffered(let offer): offeredAuthority = offer
         case .hookAnswered(let token, let refusal): hooks.recordAnswer(token: token, refusal: refusal)

@@ -16,6 +16,8 @@ package enum NodeInput: Sendable {
     case guardLost
     /// The adapter of the virtual address: what it found, and the answer to every order to drop it.
     case addressReported(VirtualAddressStatus)
+    /// PX14: how far the sessions of this node's proxy have come in a switchover.
+    case proxyReported(ProxyReport)
     /// The members that proved the cluster's secret on every connection.
     case peersProven(Set<MemberID>)
     /// What this node can bring when it leads a cluster without authority, or with one that ends.

@@ -1,10 +1,11 @@
+import AccessRules
 import ClusterModel
 
 /// Which of the two ports a client came to (K07, K08).
-package enum PortType: String, Sendable, Hashable, CaseIterable { case primary, replica }
+package enum PortType: String, Sendable, Hashable, Codable, CaseIterable { case primary, replica }
 
 /// Something the proxy did, for metrics and log lines (PX10). Told on an event loop: the observer must not block.
-package enum ProxyEvent: Sendable, Hashable {
+package enum ProxyEvent: Sendable, Hashable, Codable {
     /// A client connected (`proxy_connections_total`, `proxy_connections_active` + 1).
     case accepted(PortType)
     /// A client is gone (`proxy_connections_active` - 1); told once for each `accepted`.
@@ -21,15 +22,23 @@ package enum ProxyEvent: Sendable, Hashable {
     case held(PortType)
     /// The end of a `held` session's wait: it went on or was refused (`proxy_hold_seconds`).
     case holdEnded(Duration, resumed: Bool)
+    /// The rules of `pg_hba.conf` refuse a client, or would (PX11).
+    case refused(AccessRefusal)
+    /// `proxy_sessions_moved_total`.
+    case moved
+    case notMoved(reason: String)
+    /// No session delays this stage of a switchover any more (PX14).
+    case reached(SwitchoverStage)
+    case certificateUnusable(reason: String)
 
-    package enum RoutingFailure: String, Sendable, Hashable, CaseIterable {
+    package enum RoutingFailure: String, Sendable, Hashable, Codable, CaseIterable {
         case noBackend = "no_backend"
         case backendConnectFailed = "backend_connect_failed"
     }
 }
 
 /// Why the proxy ended a session; label of `proxy_sessions_cut_total`.
-package enum CutReason: String, Sendable, Hashable, CaseIterable {
+package enum CutReason: String, Sendable, Hashable, Codable, CaseIterable {
     /// A higher token was applied (PX1).
     case epoch
     /// `RoutingTable.cut` names the server: fenced, cloned or rewound.
@@ -43,7 +52,7 @@ package enum CutReason: String, Sendable, Hashable, CaseIterable {
 }
 
 /// How many sessions of one port one server has.
-package struct BackendSessions: Sendable, Hashable {
+package struct BackendSessions: Sendable, Hashable, Codable {
     package var backend: RoutingTable.Backend
     package var portType: PortType
     package var count: Int

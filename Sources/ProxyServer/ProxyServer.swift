@@ -1,159 +1,143 @@
+import AccessRules
 import ClusterModel
-import NIOCore
-import NIOPosix
+import Dispatch
+import Secrecy
+import Synchronization
 
-/// A TCP proxy for PostgreSQL sessions that follows a `RoutingTable`: it holds, routes and cuts
+/// A proxy for PostgreSQL sessions that follows a `RoutingTable`: it holds, routes, moves and cuts
 /// (docs/protocol.md#clients).
 ///
-/// Nothing is decided here but which of the allowed servers a session gets. Before the first `apply` every client is
-/// refused.
-package final class ProxyServer: Sendable {
-    package let settings: ProxySettings
-    private let group: any EventLoopGroup
-    private let surroundings: SessionSurroundings
-    private let loops: [ObjectIdentifier: Loop]
-    private let listeners = Listeners()
-
-    private struct Loop: Sendable {
-        let loop: any EventLoop
-        let sessions: NIOLoopBoundBox<LoopSessions>
-    }
+/// Before the first `apply` every client is refused.
+final class ProxyServer: Sendable {
+    private let board: RouteBoard
+    private let loops: [LoopSessions]
 
     /// - Parameters:
     ///   - deadline: Whether the lease of this node's primary still runs; asked for each piece of its bytes (PX9).
     ///   - observer: Told on event loops, so it must not block.
-    package init(
-        settings: ProxySettings, eventLoopGroup: any EventLoopGroup, deadline: @escaping @Sendable () -> Bool,
+    init(
+        settings: ProxySettings, deadline: @escaping @Sendable () -> Bool, roles: @escaping RoleDirectory.Source,
         observer: @escaping @Sendable (ProxyEvent) -> Void
     ) {
-        self.settings = settings
-        group = eventLoopGroup
-        let board = RouteBoard(sessionsTogether: settings.sessionsTogether)
+        board = RouteBoard(settings: settings)
         let surroundings = SessionSurroundings(
-            settings: settings, board: board, deadline: deadline,
-            observer: { event in
-                board.note(event)
-                observer(event)
-            }, ownPorts: OwnPorts())
-        self.surroundings = surroundings
-        var loops: [ObjectIdentifier: Loop] = [:]
-        for loop in eventLoopGroup.makeIterator() {
-            let sessions = NIOLoopBoundBox.makeBoxSendingValue(
-                LoopSessions(loop: loop, surroundings: surroundings), eventLoop: loop)
-            loops[ObjectIdentifier(loop)] = Loop(loop: loop, sessions: sessions)
-        }
-        self.loops = loops
+            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), deadline: deadline, observer: observer)
+        loops = (0..<settings.threads).map { _ in LoopSessions(surroundings: surroundings) }
     }
 
-    /// Opens both ports on every host.
-    ///
-    /// - Throws: `io` when a port cannot be opened; none is left open then.
-    package func start() async throws(BastionError) {
-        for port in PortType.allCases {
-            let wanted = port == .primary ? settings.primaryPort : settings.replicaPort
-            var number = wanted
-            for host in settings.bindHosts {
-                do {
-                    let channel = try await bind(host, number, port).get()
-                    listeners.add(channel, port)
-                    number = channel.localAddress?.port ?? number
-                } catch {
-                    await listeners.close()
-                    throw BastionError(
-                        .io, "could not open proxy port \(wanted) (\(port.rawValue)) on \"\(host)\"",
-                        detail: "\(error)", hint: "`ss -ltnp` shows who has the port")
+    /// Takes the sockets over. The first loop accepts, and gives each client to the loop with the fewest.
+    func listen(on listeners: [Listener]) {
+        board.listeners = listeners
+        let (first, loops) = (loops[0], loops)
+        first.loop.execute {
+            first.acceptors = listeners.map { listener in
+                Acceptor(listener: listener, loop: first.loop) { descriptor, peer in
+                    let chosen: LoopSessions = loops.min { $0.load.load(ordering: .relaxed) < $1.load.load(ordering: .relaxed) } ?? first
+                    chosen.load.add(1, ordering: .relaxed)
+                    let add: @Sendable () -> Void = { chosen.add(descriptor: descriptor, peer: peer, port: listener.portType) }
+                    if chosen === first { add() } else { chosen.loop.execute(add) }
                 }
             }
         }
-        surroundings.ownPorts.set(listeners.addresses)
     }
 
-    /// The port numbers in use; empty before `start`.
-    package var ports: [PortType: Int] { listeners.ports }
+    /// Empty after `closeListeners`.
+    var listeners: [Listener] { board.listeners }
+
+    /// Returns when the ports are closed. Sessions go on.
+    func closeListeners() {
+        board.listeners = []
+        _ = ask { $0.closeListeners() }
+    }
+
+    /// New sessions get these settings, and certificates are read again.
+    ///
+    /// - Throws: If the certificate is unusable; the former one stays, and the other settings apply.
+    func configure(_ settings: ProxySettings) throws(TLSError) {
+        let old: SessionPolicy = board.policy
+        var tls: ProxyTLS? = old.tls
+        defer { board.policy = SessionPolicy(settings: settings, tls: tls, servers: old.servers) }
+        if let files = settings.tlsFiles { tls = try ProxyTLS(files: files) }
+    }
+
+    func setAccess(_ servers: [NodeName: ServerAccess]) {
+        let old: SessionPolicy = board.policy
+        board.policy = SessionPolicy(settings: old.settings, tls: old.tls, servers: servers)
+        everywhere { $0.tableChanged() }
+    }
 
     /// Puts `table` in force: for new sessions at once, for existing ones within one turn of their event loop.
     ///
     /// A table that changes nothing costs a comparison; one with a lower epoch than the table in force is ignored (PR5).
-    package func apply(_ table: RoutingTable) {
-        guard surroundings.board.replace(with: table) else { return }
+    func apply(_ table: RoutingTable) {
+        guard board.replace(with: table) else { return }
         everywhere { $0.tableChanged() }
         // PX3: sessions of a drained server end when they are idle, at the latest after this time.
-        for (node, limit) in surroundings.board.beginDrains(settings.drainTimeout) {
-            group.next().scheduleTask(in: TimeAmount(limit)) { [weak self] in self?.endDrain(node) }
+        let first: LoopSessions = loops[0]
+        for (node, limit) in board.beginDrains(board.policy.settings.drainTimeout) {
+            first.loop.execute { first.loop.schedule(after: limit) { self.endDrain(node) } }
         }
+    }
+
+    /// PX16: while no daemon keeps the table current, new sessions wait and existing ones go on.
+    func suspendRouting() { board.suspend() }
+
+    /// Ends the suspension with a table that is believed whatever its epoch.
+    func resumeRouting(with table: RoutingTable) {
+        board.resume(forgettingEpochAbove: table.epoch)
+        apply(table)
+        everywhere { $0.tableChanged() }
     }
 
     private func endDrain(_ node: NodeName) {
-        guard surroundings.board.isDrainOver(node) else { return }
+        guard board.isDrainOver(node) else { return }
         everywhere { $0.cutDrained(node) }
     }
 
-    /// Closes the ports and ends every session, with 57P01 where the protocol state allows. Final: a stopped proxy
-    /// cannot be started again.
-    package func stop() async {
-        await listeners.close()
-        let ends = loops.values.map { entry in entry.loop.flatSubmit { entry.sessions.value.stop() } }
-        for end in ends {
-            do {
-                try await end.get()
-            } catch {
-                // An event loop that is shut down has no sessions left.
+    /// Closes the ports and ends every session, with 57P01 where the protocol state allows. Returns when the last one is closed; the
+    /// proxy is of no more use then.
+    func stop() {
+        closeListeners()
+        _ = gather { host, done in
+            host.stop {
+                host.loop.stop()
+                done(())
             }
         }
     }
 
-    /// Sessions per server and port, in order of server name.
-    package func sessions() -> [BackendSessions] { surroundings.board.sessions }
-
-    package var statistics: ProxyStatistics { surroundings.board.statistics }
-
-    /// The table in force.
-    package var table: RoutingTable { surroundings.board.table }
-
-    /// The most bytes that wait for a slow reader in one direction of one session; at most `settings.bufferLimit` while
-    /// both sides are open (PX7).
-    package func largestBuffer() async throws -> Int {
-        var most = 0
-        for entry in loops.values {
-            most = max(most, try await entry.loop.submit { entry.sessions.value.largestBuffer() }.get())
-        }
-        return most
+    func activity(includesClients: Bool = false) -> ProxyActivity {
+        let counts: ProxyStatistics = board.statistics
+        let clients: [ProxiedClient] = includesClients ? ask { $0.clients() }.flatMap { $0 } : []
+        return ProxyActivity(active: counts.active, sessions: board.sessions, clients: clients, epoch: counts.epoch)
     }
+
+    var statistics: ProxyStatistics { board.statistics }
+
+    /// The most bytes that wait for a slow reader in one direction of one session (PX7).
+    func largestBuffer() -> Int { ask { $0.largestBuffer() }.max() ?? 0 }
 
     private func everywhere(_ action: @escaping @Sendable (LoopSessions) -> Void) {
-        for entry in loops.values { entry.loop.execute { action(entry.sessions.value) } }
+        for host in loops { host.loop.execute { action(host) } }
     }
 
-    private func bind(_ host: String, _ number: Int, _ port: PortType) -> EventLoopFuture<any Channel> {
-        let loops = loops
-        var bootstrap = ServerBootstrap(group: group)
-        if host.contains(":") {
-            // "::" must not take the IPv4 port from "0.0.0.0".
-            bootstrap = bootstrap.serverChannelOption(
-                ChannelOptions.Types.SocketOption(level: .ipv6, name: .ipv6_v6only), value: 1)
+    private func ask<Answer: Sendable>(_ question: @escaping @Sendable (LoopSessions) -> Answer) -> [Answer] {
+        gather { host, done in done(question(host)) }
+    }
+
+    /// Blocks until every loop has called `done`, so it must not be called on one.
+    private func gather<Answer: Sendable>(_ work: @escaping @Sendable (LoopSessions, _ done: @escaping (Answer) -> Void) -> Void)
+        -> [Answer]
+    {
+        let answers: Mutex<[Answer]> = Mutex([])
+        let finished: DispatchSemaphore = DispatchSemaphore(value: 0)
+        everywhere { host in
+            work(host) { answer in
+                answers.withLock { $0.append(answer) }
+                finished.signal()
+            }
         }
-        let ready =
-            bootstrap
-            .serverChannelOption(.backlog, value: 4_096)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .serverChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    // PX7: after an error of accept (no file descriptors) the port rests for 100 ms.
-                    try channel.pipeline.syncOperations.addHandler(
-                        AcceptBackoffHandler(backoffProvider: { _ in .milliseconds(100) }))
-                }
-            }
-            .tuned(settings)
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    guard let entry = loops[ObjectIdentifier(channel.eventLoop)] else {
-                        preconditionFailure("the event loop is not one of the proxy's group")
-                    }
-                    try entry.sessions.value.add(channel, port: port)
-                }
-            }
-        guard host.contains(":") else { return ready.bind(host: host, port: number) }
-        // Looked up as names are, "::" is unknown where loopback alone has an IPv6 address, as in most containers.
-        do { return ready.bind(to: try SocketAddress(ipAddress: host, port: number)) } catch { return group.next().makeFailedFuture(error) }
+        for _ in loops { finished.wait() }
+        return answers.withLock { $0 }
     }
 }

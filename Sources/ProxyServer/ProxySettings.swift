@@ -1,49 +1,56 @@
+import AccessRules
 import ClusterModel
+import Secrecy
 
-/// What the proxy is told once, when it is made. Every limit of PX5 and PX7 has its name here.
-package struct ProxySettings: Sendable {
-    /// Addresses the two ports are opened on; IP literals. Empty hosts are an error of `start()`.
+/// What the daemon tells the proxy of the node's configuration. Every limit of PX5 and PX7 has its name here.
+package struct ProxySettings: Sendable, Codable, Hashable {
+    package struct TLSFiles: Sendable, Codable, Hashable {
+        /// What clients are shown.
+        package var identity: TLSContext.Identity
+        /// The CAs that sign the certificates which nodes make for themselves.
+        package var clusterAuthorities: String
+
+        package init(identity: TLSContext.Identity, clusterAuthorities: String) {
+            self.identity = identity
+            self.clusterAuthorities = clusterAuthorities
+        }
+    }
+
+    /// Addresses the two ports are opened on; IP literals.
     package var bindHosts: [String]
-    /// 0 takes any free port (the same one on every host); see `ProxyServer.ports`.
+    /// 0 takes any free port (the same one on every host).
     package var primaryPort: Int
     package var replicaPort: Int
     /// The node this proxy runs on: bytes of its own primary pass only before the deadline (PX9).
     package var localNode: NodeName?
-    package var connectTimeout: Duration
+    /// Fixed when the proxy starts.
+    package var threads: Int = 1
+    package var connectTimeout: Duration = .seconds(5)
     /// How long `drain` lets sessions go on before it cuts them.
-    package var drainTimeout: Duration
-    package var maxSessions: Int
+    package var drainTimeout: Duration = .seconds(30)
+    package var maxSessions: Int = 10_000
     /// The longest a new session is held while the next primary is awaited (PX3).
-    package var holdLimit: Duration
+    package var holdLimit: Duration = .seconds(5)
+    /// How long a switchover may wait for open transactions; new sessions are held for that much longer (PX14).
+    package var switchoverDrainTimeout: Duration = .zero
     /// The first packet must be complete within this time (PX5).
-    package var startupTimeout: Duration
-    /// Names and addresses of this node: a backend with one of them and a proxy port is refused (PX8).
-    package var ownAddresses: Set<String>
+    package var startupTimeout: Duration = .seconds(10)
     /// How many sessions more than the emptiest replica one may have and still get those of a client it knows (PX4).
-    package var sessionsTogether: Int
-    /// Bytes waiting for a slow reader, per direction, before the other side is no longer read (PX7).
-    package var bufferLimit: Int
+    package var sessionsTogether: Int = 8
     /// A server that has not acknowledged sent bytes for this long is given up.
-    package var deadServerAfter: Duration
+    package var deadServerAfter: Duration = .seconds(15)
+    package var tlsMode: ProxyTLSMode = .auto
+    package var tlsFiles: TLSFiles?
+    /// Clients from these networks must begin with a PROXY header (PX12).
+    package var loadBalancers: [IPNetwork] = []
+    /// PX15.
+    package var movesSessions: Bool = false
 
-    package init(
-        bindHosts: [String] = ["0.0.0.0"], primaryPort: Int = 5432, replicaPort: Int = 5433,
-        localNode: NodeName? = nil, connectTimeout: Duration = .seconds(5), drainTimeout: Duration = .seconds(30),
-        maxSessions: Int = 10_000, holdLimit: Duration = .seconds(5), startupTimeout: Duration = .seconds(10),
-        ownAddresses: Set<String> = [], sessionsTogether: Int = 8, bufferLimit: Int = 262_144, deadServerAfter: Duration = .seconds(15)
-    ) {
+    package init(bindHosts: [String], primaryPort: Int, replicaPort: Int) {
         self.bindHosts = bindHosts
         self.primaryPort = primaryPort
         self.replicaPort = replicaPort
-        self.localNode = localNode
-        self.connectTimeout = connectTimeout
-        self.drainTimeout = drainTimeout
-        self.maxSessions = maxSessions
-        self.holdLimit = holdLimit
-        self.startupTimeout = startupTimeout
-        self.ownAddresses = ownAddresses
-        self.sessionsTogether = sessionsTogether
-        self.bufferLimit = bufferLimit
-        self.deadServerAfter = deadServerAfter
     }
+
+    func port(_ type: PortType) -> Int { type == .primary ? primaryPort : replicaPort }
 }

@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 import Synchronization
 
@@ -13,11 +14,15 @@ final class RouteBoard: Sendable {
         /// The session is one to the primary: it ends with `epoch` (PX1).
         var asPrimary: Bool
         var epoch: FencingToken
+        /// PX11.
+        var enforcesAccess: Bool
     }
 
     enum Route: Sendable {
         case to(Target)
         case hold
+        /// The session has just failed to reach the primary that the table names.
+        case primaryFailed
         case refuse(ProxyRefusal)
     }
 
@@ -35,10 +40,18 @@ final class RouteBoard: Sendable {
 
     fileprivate struct State {
         var table = RoutingTable()
+        var policy: SessionPolicy
+        var listeners: [Listener] = []
+        /// PX16: no daemon keeps the table current.
+        var isSuspended = false
+        /// The loops whose sessions have reached the switchover's present stage.
+        var reached: (stage: SwitchoverStage, loops: Set<ObjectIdentifier>)?
+        /// Cancel keys of moved sessions: what the client has, and what its present server has.
+        var movedKeys: [[UInt8]: [UInt8]] = [:]
         /// A primary served, and the next one does not yet.
         var awaitsSuccessor = false
         /// Clients with sessions on replicas, by address.
-        var homes: [String: Home] = [:]
+        var homes: [IPHost: Home] = [:]
         var counts: [Key: Int] = [:]
         var statistics = ProxyStatistics()
         /// Moves on with each choice, so that equals take turns.
@@ -47,20 +60,47 @@ final class RouteBoard: Sendable {
         var drainEnds: [NodeName: ContinuousClock.Instant] = [:]
     }
 
-    private let state = Mutex(State())
-    private let sessionsTogether: Int
-    /// Whether the table in force asks sessions to wait; read for every piece of data, so without the lock.
-    private let holding = Atomic(false)
+    /// Limit: how long new sessions wait for a daemon that restarts (PX16).
+    static let restartHoldLimit: Duration = .seconds(10)
+
+    private let state: Mutex<State>
+    private let loopCount: Int
     private let tables = Atomic(0)
 
-    init(sessionsTogether: Int) { self.sessionsTogether = sessionsTogether }
+    init(settings: ProxySettings) {
+        loopCount = settings.threads
+        state = Mutex(State(policy: SessionPolicy(settings: settings, tls: nil, servers: [:])))
+    }
 
-    var isHolding: Bool { holding.load(ordering: .relaxed) }
-    /// Grows with every new table; read like `isHolding`.
+    /// Grows with every new table; read for every piece of data, so without the lock.
     var revision: Int { tables.load(ordering: .acquiring) }
 
-    var table: RoutingTable { state.withLock { $0.table } }
     var statistics: ProxyStatistics { state.withLock { $0.statistics } }
+    var encryption: ClientEncryption { state.withLock { $0.policy.encryption(under: $0.table) } }
+
+    var policy: SessionPolicy {
+        get { state.withLock { $0.policy } }
+        set { state.withLock { $0.policy = newValue } }
+    }
+
+    var listeners: [Listener] {
+        get { state.withLock { $0.listeners } }
+        set { state.withLock { $0.listeners = newValue } }
+    }
+
+    /// PX8.
+    func isOwnPort(_ endpoint: Endpoint) -> Bool { listeners.contains { $0.accepts(endpoint) } }
+
+    func suspend() { state.withLock { $0.isSuspended = true } }
+
+    /// A restored cluster may count its tokens anew.
+    func resume(forgettingEpochAbove epoch: FencingToken) {
+        state.withLock { state in
+            state.isSuspended = false
+            state.reached = nil
+            if epoch > .never { state.table.epoch = min(state.table.epoch, epoch) }
+        }
+    }
 
     /// Puts `table` in force; false when it changes nothing or is older than the one in force (PR5).
     func replace(with table: RoutingTable) -> Bool {
@@ -78,17 +118,17 @@ final class RouteBoard: Sendable {
             state.table = table
             state.awaitsSuccessor = awaitsSuccessor
             state.statistics.epoch = table.epoch
-            holding.store(table.primary == nil && table.withoutPrimary == .hold, ordering: .relaxed)
             tables.add(1, ordering: .releasing)
             return true
         }
     }
 
     /// Chooses a server for a new session and counts it.
-    func route(_ port: PortType, client: String, excluding failed: Set<NodeName>) -> Route {
+    func route(_ port: PortType, client: IPHost, excluding failed: Set<NodeName>) -> Route {
         state.withLock { state in
+            if state.isSuspended { return .hold }
             if port == .replica,
-                let target = state.chooseReplica(for: client, excluding: failed, together: sessionsTogether)
+                let target = state.chooseReplica(for: client, excluding: failed, together: state.policy.settings.sessionsTogether)
             {
                 return .to(target)
             }
@@ -96,7 +136,7 @@ final class RouteBoard: Sendable {
         }
     }
 
-    func release(_ target: Target, port: PortType, client: String) {
+    func release(_ target: Target, port: PortType, client: IPHost) {
         state.withLock { state in
             if !target.asPrimary, let home = state.homes[client] {
                 state.homes[client]?.sessions -= 1
@@ -110,21 +150,68 @@ final class RouteBoard: Sendable {
 
     /// Whether a session joined to `target`, or about to be, may live on under the table in force (PX1, PX3).
     func verdict(_ target: Target) -> Verdict {
-        state.withLock { $0.verdict(target) }
+        state.withLock { state in
+            let (table, node, local) = (state.table, target.backend.node, state.policy.settings.localNode)
+            return Verdict(
+                fate: state.fate(target), isDrained: table.drained[node] != nil,
+                isOwnPrimary: node == local && (target.asPrimary || table.primary?.node == local), primary: table.primary,
+                switchover: target.asPrimary ? table.switchover : nil, revision: revision)
+        }
     }
 
-    enum Verdict: Sendable, Hashable {
+    struct Verdict: Sendable {
+        var fate: Fate
+        var isDrained: Bool
+        var isOwnPrimary: Bool
+        var primary: Backend?
+        var switchover: RoutingTable.Switchover?
+        var revision: Int
+    }
+
+    enum Fate: Sendable, Hashable {
         case stays
         /// The primary is stopping for a switchover: idle sessions wait (PX3).
         case waits
         case goes(CutReason, String)
     }
 
+    /// How long a session that is held now may wait.
+    var holdLimit: Duration {
+        state.withLock { state in
+            let settings: ProxySettings = state.policy.settings
+            if state.isSuspended { return RouteBoard.restartHoldLimit }
+            return settings.holdLimit + (state.isHolding ? settings.switchoverDrainTimeout : .zero)
+        }
+    }
+
     /// Why a session that was held is refused when its time is over.
     func holdOver(after limit: Duration) -> ProxyRefusal {
-        if case .refuse(let reason) = table.withoutPrimary { return .noPrimary(reason) }
-        return .holdOver(after: limit.components.seconds)
+        state.withLock { state in
+            if state.isSuspended { return .daemonAway }
+            if let node = state.table.primary?.node {
+                return state.knowsRules(of: node)
+                    ? .unreachable(node.rawValue) : .lookupFailed(of: "the rules of pg_hba.conf", on: node.rawValue)
+            }
+            if case .refuse(let reason) = state.table.withoutPrimary { return .noPrimary(reason) }
+            return .holdOver(after: limit.components.seconds)
+        }
     }
+
+    /// PX14: what a running switchover waits for; nil without one.
+    var switchoverStage: SwitchoverStage? {
+        state.withLock { state in state.table.switchover.map { SwitchoverStage(id: $0.id, isDrained: state.isHolding) } }
+    }
+
+    /// - Returns: Whether `loop` was the last to reach the stage.
+    func noteReached(_ stage: SwitchoverStage, by loop: ObjectIdentifier) -> Bool {
+        state.withLock { state in
+            if state.reached?.stage != stage { state.reached = (stage, []) }
+            return state.reached?.loops.insert(loop).inserted == true && state.reached?.loops.count == loopCount
+        }
+    }
+
+    func currentCancelKey(for key: [UInt8]) -> [UInt8] { state.withLock { $0.movedKeys[key] } ?? key }
+    func setCurrentCancelKey(_ current: [UInt8]?, for key: [UInt8]) { state.withLock { $0.movedKeys[key] = current } }
 
     /// Servers that may own a session of this port, made here or at another node's proxy: at most 16, in order of name (PX5).
     func serversToCancel(_ port: PortType) -> [Backend] {
@@ -140,8 +227,6 @@ final class RouteBoard: Sendable {
             .map { BackendSessions(backend: $0.key.backend, portType: $0.key.port, count: $0.value) }
             .sorted { ($0.backend.node, $0.portType.rawValue) < ($1.backend.node, $1.portType.rawValue) }
     }
-
-    func isDrained(_ node: NodeName) -> Bool { state.withLock { $0.table.drained[node] != nil } }
 
     /// Notes until when the sessions of newly drained servers may go on.
     ///
@@ -179,9 +264,9 @@ extension RouteBoard.State {
     /// A client's address stays with its replica while that has at most `together` sessions more than the emptiest: the
     /// processes of `pg_dump -j` share a snapshot, and nobody but the server can read a cancel request inside TLS.
     mutating func chooseReplica(
-        for client: String, excluding failed: Set<NodeName>, together: Int
+        for client: IPHost, excluding failed: Set<NodeName>, together: Int
     ) -> RouteBoard.Target? {
-        let able = table.replicas.filter { isOpen($0.node) && !failed.contains($0.node) }
+        let able = table.replicas.filter { isOpen($0.node) && knowsRules(of: $0.node) && !failed.contains($0.node) }
         guard !able.isEmpty else { return nil }
         turn &+= 1
         let start = turn % able.count
@@ -214,9 +299,15 @@ extension RouteBoard.State {
             }
         }
         guard isOpen(primary.node) else { return .refuse(.noPrimary("server \"\(primary.node)\" is being taken out")) }
-        guard !failed.contains(primary.node) else { return .refuse(.unreachable(primary.node.rawValue)) }
+        guard !failed.contains(primary.node) else { return .primaryFailed }
+        guard knowsRules(of: primary.node) else { return .hold }
         return .to(take(primary, port: port, asPrimary: true))
     }
+
+    var isHolding: Bool { table.primary == nil && table.withoutPrimary == .hold }
+
+    /// PX11: no session is admitted by rules that are not known.
+    func knowsRules(of node: NodeName) -> Bool { !table.enforcesAccess || policy.servers[node] != nil }
 
     private func isOpen(_ node: NodeName) -> Bool {
         table.cut[node] == nil && table.drained[node] == nil
@@ -224,10 +315,10 @@ extension RouteBoard.State {
 
     private mutating func take(_ backend: RouteBoard.Backend, port: PortType, asPrimary: Bool) -> RouteBoard.Target {
         counts[.init(backend: backend, port: port), default: 0] += 1
-        return RouteBoard.Target(backend: backend, asPrimary: asPrimary, epoch: table.epoch)
+        return RouteBoard.Target(backend: backend, asPrimary: asPrimary, epoch: table.epoch, enforcesAccess: table.enforcesAccess)
     }
 
-    func verdict(_ target: RouteBoard.Target) -> RouteBoard.Verdict {
+    func fate(_ target: RouteBoard.Target) -> RouteBoard.Fate {
         if let reason = table.cut[target.backend.node] {
             return .goes(.fence, "server \"\(target.backend.node)\" is taken out: \(reason)")
         }
@@ -238,7 +329,7 @@ extension RouteBoard.State {
         }
         if target.epoch < table.epoch { return .goes(.epoch, "the primary has changed") }
         // A primary that merely became unknown keeps its sessions: the fence ends them (PX2).
-        return table.primary == nil && table.withoutPrimary == .hold ? .waits : .stays
+        return isHolding ? .waits : .stays
     }
 }
 
@@ -254,6 +345,7 @@ extension ProxyStatistics {
         case .held: held += 1
         case .holdEnded: held -= 1
         case .joined, .parted: break  // counted by server, in `RouteBoard`
+        case .refused, .moved, .notMoved, .reached, .certificateUnusable: break
         }
     }
 }

@@ -97,6 +97,9 @@ package enum MetricCatalogue {
             "proxy_sessions_cut_total", .counter, "Sessions ended by the proxy.", labels: ["reason"],
             known: MetricDefinition.each(["epoch", "fence", "deadline", "drain", "stop", "server_lost"])),
         .init(
+            "proxy_sessions_moved_total", .counter, "Sessions that a switchover moved, or could not move.", labels: ["result"],
+            known: MetricDefinition.each(["moved", "ended"])),
+        .init(
             "proxy_hold_seconds", .histogram([0.05, 0.1, 0.25, 0.5, 1, 2, 3, 4, 5]),
             "Time new sessions waited for the end of a switchover."),
         .init("proxy_epoch", .gauge, "Token of the primary the proxy leads to."),

@@ -4,14 +4,15 @@ import CommandLineInterface
 import FoundationEssentials
 import Glibc
 
-/// Chooses daemon, guard or client, and maps the result to an exit status.
+/// Chooses daemon, guard, proxy or client, and maps the result to an exit status.
 @main
 enum Main {
     static func main() async {
         signal(SIGPIPE, SIG_IGN)
         DaemonEntry.keepCapabilitiesPrivate()
         let arguments = Array(CommandLine.arguments.dropFirst())
-        if arguments.first == "guard" { GuardCommand.run(Array(arguments.dropFirst())) }
+        if arguments.first == "guard" { ChildCommand.run { () throws(BastionError) in try GuardEntry.run(Array(arguments.dropFirst())) } }
+        if arguments.first == "proxy" { ChildCommand.run { () throws(BastionError) in try ProxyEntry.run(Array(arguments.dropFirst())) } }
         if let complaint = ArgumentText.complaint(rawArguments) {
             Terminal.standard().note("Error: \(complaint)")
             exit(ErrorCode.usage.exitStatus)

@@ -27,6 +27,25 @@ import Testing
         #expect(bench.operation?.phase == .promote)
     }
 
+    @Test(arguments: [true, false])
+    func `PX14 the primary stops when every proxy is drained, or when the time is over`(drains: Bool) {
+        let bench = switching()
+        let report: (SwitchoverStage?) -> Void = { stage in
+            for node in Array(bench.reports.keys) { bench.reports[node]?.proxy = ProxyReport(stage: stage, movesSessions: true) }
+        }
+        report(SwitchoverStage(id: "earlier", isDrained: true))
+        bench.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": nil]
+        #expect(bench.decide().command == nil, "the sessions are not prepared")
+        report(SwitchoverStage(id: "sw", isDrained: false))
+        #expect(bench.step().advancedTo == .hold)
+        #expect(bench.decide().command == nil)
+        bench.wait(2_900)
+        #expect(bench.decide().command == nil, "transactions are open")
+        if drains { report(SwitchoverStage(id: "sw", isDrained: true)) } else { bench.wait(100) }
+        #expect(bench.step().advancedTo == .stop)
+        #expect(bench.operation?.detail.contains("transactions are still open") == !drains)
+    }
+
     @Test func `a failed or endless checkpoint ends it, and nothing was changed (D40)`() {
         let failed = switching()
         failed.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": "no space"]

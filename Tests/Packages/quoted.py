@@ -76,7 +76,7 @@ class Parser:
 
     def complaint(self, words):
         """Why the program would reject these arguments, or None. Missing arguments are accepted: prose names commands without them."""
-        if not words or tuple(words) in self.commands or OPEN in words[0] or words in (["--help"], ["--version"], ["guard"]):
+        if not words or tuple(words) in self.commands or OPEN in words[0] or words in (["--help"], ["--version"], ["guard"], ["proxy"]):
             return None
         command = next((tuple(words[:length]) for length in (2, 1) if tuple(words[:length]) in self.commands), None)
         if words[0] in self.first_words and (len(words) == 1 or (not command and (OPEN in words[1] or words[1] == "--help"))):

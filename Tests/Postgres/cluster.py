@@ -119,9 +119,9 @@ postgresql: {{bin_dir: {cluster.programs}, data_dir: {self.data}, port: {self.po
             return None
 
     def processes(self, verb=None):
-        """Daemon, guard and every process of the server: they name the node's directory, or work in it.
+        """Daemon, guard, proxy and every process of the server: they name the node's directory, or work in it.
 
-        verb: only pgbastion's own, `serve` or `guard`
+        verb: only pgbastion's own, `serve`, `guard` or `proxy`
         """
         home, found = f"{self.home}/", []
         for process in map(int, filter(str.isdigit, os.listdir("/proc"))):
@@ -194,7 +194,7 @@ class Cluster:
             for process in node.processes("serve"):
                 send(process, signal.SIGKILL)
         for node in self.nodes:
-            for process in node.processes("guard"):
+            for process in node.processes("guard") + node.processes("proxy"):
                 send(process, signal.SIGTERM)
         end = time.monotonic() + 10
         while time.monotonic() < end and any(node.processes() for node in self.nodes):

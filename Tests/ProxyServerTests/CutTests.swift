@@ -130,7 +130,7 @@ import Testing
             #expect(try await ending.end()["C"] == "57P01")
             #expect(!endless.record.value.isGone)
             #expect(try await endless.end()["C"] == "57P01")
-            #expect(fixture.proxy.sessions() == [])
+            #expect(fixture.proxy.activity().sessions == [])
             fixture.proxy.apply(fixture.table())
             #expect(try await ProxyClient.who(fixture.primaryPort) == "node1")
         }
@@ -159,9 +159,9 @@ import Testing
         try await ProxyFixture.run { fixture in
             fixture.proxy.apply(fixture.table())
             let client = try await ProxyClient.session(fixture.primaryPort)
-            await fixture.proxy.stop()
+            await fixture.stopProxy()
             #expect(try await client.end()["C"] == "57P01")
-            #expect(fixture.proxy.sessions() == [])
+            #expect(fixture.proxy.activity().sessions == [])
             #expect(fixture.proxy.statistics.active[.primary] == 0)
         }
     }

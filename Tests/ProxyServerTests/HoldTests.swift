@@ -138,4 +138,50 @@ import Testing
             #expect(fixture.servers[0].record.value.sessions == 0)
         }
     }
+
+    @Test func `a session waits when the primary cannot be reached, before the cluster has noticed (PX3)`() async throws {
+        try await ProxyFixture.run { fixture in
+            var table = fixture.table()
+            table.primary?.port = 1
+            fixture.proxy.apply(table)
+            let client = try await ProxyClient.connect(fixture.primaryPort)
+            client.send(Wire.startup)
+            try await fixture.events.wait("held") { $0.contains(.held(.primary)) }
+            fixture.proxy.apply(fixture.table(2, primary: 2))
+            try await client.record.wait("ready") { $0.bytes.ends(with: Wire.ready("I")) }
+            #expect(try await client.who() == "node2")
+        }
+    }
+
+    @Test func `a switchover is told when the last transaction has ended, and not before (PX14)`() async throws {
+        try await ProxyFixture.run { fixture in
+            fixture.proxy.apply(fixture.table())
+            let busy = try await ProxyClient.session(fixture.primaryPort)
+            busy.send(Wire.query("begin"))
+            try await busy.record.wait("transaction") { $0.bytes.ends(with: Wire.ready("T")) }
+            var table = fixture.hold()
+            table.switchover = .init(id: "sw", target: fixture.servers[1].backend)
+            fixture.proxy.apply(table)
+            let drained = ProxyEvent.reached(SwitchoverStage(id: "sw", isDrained: true))
+            _ = try await fixture.largestBuffer()
+            #expect(!fixture.events.value.contains(drained))
+            #expect(try await busy.who() == "node1")
+            try await fixture.events.wait("drained") { $0.contains(drained) }
+        }
+    }
+
+    @Test func `without a daemon new sessions wait and existing ones go on (PX16)`() async throws {
+        try await ProxyFixture.run { fixture in
+            fixture.proxy.apply(fixture.table(7))
+            let old = try await ProxyClient.session(fixture.primaryPort)
+            fixture.proxy.suspendRouting()
+            let new = try await ProxyClient.connect(fixture.primaryPort)
+            new.send(Wire.startup)
+            try await fixture.events.wait("held") { $0.contains(.held(.primary)) }
+            #expect(try await old.who() == "node1")
+            fixture.proxy.resumeRouting(with: fixture.table(7))
+            try await new.record.wait("ready") { $0.bytes.ends(with: Wire.ready("I")) }
+            #expect(try await old.who() + new.who() == "node1node1")
+        }
+    }
 }

@@ -1,4 +1,3 @@
-import NIOCore
 import Testing
 
 @testable import ProxyServer
@@ -6,25 +5,7 @@ import Testing
 /// What the proxy knows of a session from the messages that pass.
 @Suite struct RelayStateTests {
     /// A session after its login.
-    private var ready: RelayState {
-        var state = RelayState()
-        state.expectPacket(Wire.startup.count)
-        state.client(Wire.startup)
-        state.server(Wire.message("R", [0, 0, 0, 0]) + Wire.ready("I"))
-        return state
-    }
-
-    @Test func `during the login an error may follow every message but an error`() {
-        var state = RelayState()
-        state.expectPacket(Wire.startup.count)
-        state.client(Wire.startup)
-        #expect(state.mayExplain && !state.isInFlight)
-        state.server(Wire.message("R", [0, 0, 0, 3]))
-        state.client(Wire.message("p", Array("secret\0".utf8)))
-        #expect(state.mayExplain && !state.isInFlight && !state.isIdle)
-        state.server(Wire.message("E", [0]))
-        #expect(!state.mayExplain)
-    }
+    private let ready = RelayState()
 
     @Test func `messages are followed through any cut of the bytes`() {
         var state = ready
@@ -80,6 +61,6 @@ import Testing
 }
 
 extension RelayState {
-    fileprivate mutating func client(_ bytes: [UInt8]) { noteClientBytes(ByteBuffer(bytes: bytes)) }
-    fileprivate mutating func server(_ bytes: [UInt8]) { noteServerBytes(ByteBuffer(bytes: bytes)) }
+    fileprivate mutating func client(_ bytes: [UInt8]) { bytes.withUnsafeBytes { noteClientBytes($0) } }
+    fileprivate mutating func server(_ bytes: [UInt8]) { bytes.withUnsafeBytes { noteServerBytes($0) } }
 }

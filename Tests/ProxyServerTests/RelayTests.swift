@@ -38,7 +38,7 @@ import Testing
             try await fixture.servers[0].record.wait("query") { $0.queries.count == 1 }
             // The kernel takes a few megabytes; the proxy's own part stays within its limit.
             let held = try await fixture.largestBuffer()
-            #expect(held <= fixture.proxy.settings.bufferLimit)
+            #expect(held <= 2 * ProxyLoop.readSize)
             client.startReading()
             let end = try await client.record.wait("everything", seconds: 60) { $0.bytes.count >= size + 26 }
             #expect(end.bytes.count == size + 26)
@@ -54,7 +54,7 @@ import Testing
             try await fixture.servers[0].record.wait("deaf") { $0.queries == ["deaf"] }
             for _ in 0..<400 { client.send(Wire.message("d", Array(repeating: 1, count: 65_536))) }
             let held = try await fixture.largestBuffer()
-            #expect(held <= fixture.proxy.settings.bufferLimit)
+            #expect(held <= 2 * ProxyLoop.readSize)
             #expect(fixture.servers[0].record.value.bytesReceived < 2_000_000)
         }
     }
@@ -66,12 +66,12 @@ import Testing
                 for _ in 0..<1_000 { group.addTask { try await ProxyClient.session(fixture.primaryPort) } }
                 return try await group.reduce(into: []) { $0.append($1) }
             }
-            #expect(fixture.proxy.sessions().map(\.count) == [1_000])
+            #expect(fixture.proxy.activity().sessions.map(\.count) == [1_000])
             fixture.proxy.apply(fixture.table(2, primary: 2))
             for client in clients { #expect(try await client.end()["C"] == "57P01") }
             for client in clients { try await client.close() }
             try await fixture.events.wait("all closed") { $0.filter { $0 == .closed(.primary) }.count == 1_000 }
-            #expect(fixture.proxy.sessions() == [])
+            #expect(fixture.proxy.activity().sessions == [])
         }
     }
 

@@ -22,12 +22,12 @@ import Testing
             let client = try await ProxyClient.session(fixture.primaryPort)
             #expect(try await client.who() == "node2")
             #expect(
-                fixture.proxy.sessions()
+                fixture.proxy.activity().sessions
                     == [BackendSessions(backend: fixture.servers[1].backend, portType: .primary, count: 1)])
             client.send(Wire.terminate)
             try await client.close()
             try await fixture.events.wait("parted") { $0.contains(.parted(.primary, backend: ProxyFixture.name(2))) }
-            #expect(fixture.proxy.sessions() == [])
+            #expect(fixture.proxy.activity().sessions == [])
         }
     }
 
@@ -107,7 +107,7 @@ import Testing
     }
 
     @Test func `one other server is tried on the replica port, none on the primary port (PX7)`() async throws {
-        try await ProxyFixture.run { fixture in
+        try await ProxyFixture.run(settings: { $0.holdLimit = .milliseconds(500) }) { fixture in
             let dead = RoutingTable.Backend(node: ProxyFixture.name(9), host: "127.0.0.1", port: 1)
             var table = fixture.table(primary: 1, replicas: [])
             table.replicas = [dead]
@@ -123,7 +123,7 @@ import Testing
             #expect(
                 fixture.events.value.contains(
                     .routingFailed(.primary, .backendConnectFailed, backend: ProxyFixture.name(9))))
-            #expect(fixture.proxy.sessions().map(\.count) == [])
+            #expect(fixture.proxy.activity().sessions.map(\.count) == [])
         }
     }
 
@@ -154,11 +154,10 @@ import Testing
     @Test func `a port in use is an error with a hint`() async throws {
         try await ProxyFixture.run { fixture in
             let port = fixture.primaryPort ?? 0
-            let second = ProxyServer(
-                settings: ProxySettings(bindHosts: ["127.0.0.1"], primaryPort: port, replicaPort: 0),
-                eventLoopGroup: fixture.servers[0].channel.eventLoop, deadline: { true }, observer: { _ in })
-            await #expect(throws: BastionError.self) { try await second.start() }
-            #expect(second.ports == [:])
+            let error = #expect(throws: BastionError.self) {
+                try Listener.open(ProxySettings(bindHosts: ["127.0.0.1"], primaryPort: 0, replicaPort: port))
+            }
+            #expect(error?.detail == "Address already in use" && error?.hint != nil)
         }
     }
 

@@ -12,8 +12,8 @@ import Testing
 
     @Test func `each kind of first packet is recognised (PX5)`() {
         #expect(Self.parse(Wire.startup) == .complete(.session, length: Wire.startup.count))
-        #expect(Self.parse(Wire.sslRequest) == .complete(.encryptionRequest, length: 8))
-        #expect(Self.parse(Wire.int32(8) + Wire.int32(80_877_104)) == .complete(.encryptionRequest, length: 8))
+        #expect(Self.parse(Wire.sslRequest) == .complete(.sslRequest, length: 8))
+        #expect(Self.parse(Wire.int32(8) + Wire.int32(80_877_104)) == .complete(.gssRequest, length: 8))
         #expect(Self.parse(Wire.cancel()) == .complete(.cancel, length: 16))
         #expect(Self.parse(Wire.cancel(keyLength: 256)) == .complete(.cancel, length: 268))
         #expect(Self.parse([0x16]) == .encrypted)
@@ -135,7 +135,7 @@ import Testing
             try await fixture.events.wait("held") { $0.contains(.held(.primary)) }
             fixture.proxy.apply(fixture.table(2, primary: 2))
             try await client.record.wait("echo") { $0.bytes == Wire.tlsHello }
-            #expect(fixture.proxy.sessions().map(\.backend.node) == [ProxyFixture.name(2)])
+            #expect(fixture.proxy.activity().sessions.map(\.backend.node) == [ProxyFixture.name(2)])
             fixture.proxy.apply(fixture.table(3, primary: 1))
             let end = try await client.record.wait("reset") { $0.isGone }
             #expect(end.bytes == Wire.tlsHello)
@@ -166,8 +166,8 @@ import Testing
             let cancel = try await ProxyClient.connect(fixture.primaryPort)
             cancel.send(Wire.cancel())
             #expect(try await cancel.end() == [:])
-            try await fixture.events.wait("both closed") { $0.filter { $0 == .closed(.primary) }.count == 2 }
-            #expect(fixture.proxy.statistics.acceptedTotal[.primary] == 2)
+            try await fixture.events.wait("closed") { $0.contains(.closed(.primary)) }
+            #expect(fixture.proxy.statistics.acceptedTotal[.primary] == 1)
         }
     }
 
@@ -205,7 +205,7 @@ import Testing
     }
 
     @Test func `an error response has the fields of the manual in order`() {
-        var bytes = ProxyRefusal(state: .cannotConnectNow, message: "no", hint: "wait").encoded(ByteBufferAllocator())
+        var bytes = ProxyRefusal(state: .cannotConnectNow, message: "no", hint: "wait").encoded
         #expect(bytes.readString(length: 1) == "E")
         #expect(bytes.readInteger(as: UInt32.self) == UInt32(bytes.readableBytes + 4))
         #expect(bytes.readString(length: bytes.readableBytes) == "SFATAL\0VFATAL\0C57P03\0Mno\0Hwait\0\0")

@@ -10,12 +10,20 @@ import Testing
 
     init() throws { files = try TestAuthority.shared.get() }
 
-    @Test(arguments: ["localhost", "LOCALHOST", "localhost.", "127.0.0.1", "another.name"])
-    func `a certificate counts for the name that was dialled or the address that was reached`(dialled: String) throws {
+    @Test(arguments: ["localhost", "LOCALHOST", "localhost.", "127.0.0.1"])
+    func `a certificate counts for the name or address that was dialled`(dialled: String) throws {
         let pair = try TLSPair(files, dialled: dialled, isMutual: true)
         try pair.carry()
         #expect(pair.client.witness.notes.handshakes == 1 && pair.server.witness.notes.handshakes == 1)
         #expect(pair.client.witness.notes.errors.isEmpty && pair.server.witness.notes.errors.isEmpty)
+    }
+
+    @Test(arguments: [false, true])
+    func `the address that was reached stands in for a name only between members`(isMember: Bool) throws {
+        let client = TLSHandler(try .client(trust: files.trust, acceptsReachedAddress: isMember), host: "another.name")
+        let pair = try TLSPair(client: client, server: TLSHandler(try .server(files.identity("good"))))
+        try pair.carry()
+        #expect(pair.client.witness.notes.handshakes == (isMember ? 1 : 0))
     }
 
     @Test(arguments: [

@@ -36,11 +36,12 @@ enum LayerTable {
             level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
         // Decision 0002: GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
-        "ProxyServer": Layer(level: 3, modules: nio.union(["ClusterModel", "AccessRules"])),
+        // Decision 0051: its own event loops; of SwiftNIO only the byte buffer.
+        "ProxyServer": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", "NIOCore"]),
         "VirtualIP": Layer(level: 3, modules: ["ClusterModel", "CLinux"]),
         // CLinux: a rename that never replaces, and the lock of the directory.
         "BackupArchive": Layer(level: 3, modules: ["ClusterModel", "Digests", "CLibArchive", "CLinux"]),
-        "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "CLibYAML"]),
+        "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "CLibYAML"]),
         // Decision 0031: files that are built into the program.
         "Telemetry": Layer(level: 3, modules: ["ClusterModel", "CEmbedded", "Logging", "Metrics", "CoreMetrics"]),
         // Decision 0004: the vocabulary of the library it adapts.

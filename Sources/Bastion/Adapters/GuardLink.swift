@@ -5,6 +5,7 @@ import Glibc
 import Guard
 import NodeCore
 import PostgresControl
+import ProxyServer
 
 /// The daemon's end of its guard: keeps a guard running, passes orders on, notices one that does not answer.
 ///
@@ -27,10 +28,8 @@ package final class GuardLink: @unchecked Sendable {
     private var isConnecting = false
     private var isStopped = false
     private var isStarting = false
-    private let gate = LeaseGate()
-
-    /// Bytes of this node's primary may pass to clients (PX9).
-    package var isBeforeDeadline: Bool { gate.isOpen(at: SystemClock.now()) }
+    private var onLease: (@Sendable (LeaseDeadline) -> Void)?
+    private var lease: LeaseDeadline?
 
     package init(
         program: String, arguments: GuardArguments, server: PostgresServer,
@@ -45,8 +44,10 @@ package final class GuardLink: @unchecked Sendable {
         self.onChange = onChange
     }
 
-    package func start() {
+    /// - Parameter onLease: Told whenever the deadline of this node's primary changes (PX9).
+    package func start(onLease: @escaping @Sendable (LeaseDeadline) -> Void) {
         queue.async {
+            self.onLease = onLease
             self.connect()
         }
     }
@@ -179,7 +180,8 @@ package final class GuardLink: @unchecked Sendable {
         unansweredPings = 0
         let before = status
         status = report.status
-        gate.note(report.status)
+        let deadline = LeaseDeadline(end: report.status.deadline, mayBeWritable: report.status.mayBeWritable)
+        if exchange(&lease, with: deadline) != deadline { onLease?(deadline) }
         submit(.guardReported(report))
         watchLater()
         if before?.postmasterPID != status?.postmasterPID || before?.state != status?.state { onChange() }

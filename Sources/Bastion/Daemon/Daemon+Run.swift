@@ -23,7 +23,7 @@ extension Daemon {
         signals.listen()
         let renewals = certificates.changed
         try transport.start()
-        try await proxy.start()
+        try proxy.start()
         address?.start()
         driver.start()
         let watching = Task { await memberWatch.run() }
@@ -31,7 +31,7 @@ extension Daemon {
         let watchdog = SystemdWatchdog(
             environment: ProcessInfo.processInfo.environment, silence: { [driver] in .milliseconds(driver.millisecondsSinceStep) })
         defer { watchdog?.stop() }
-        guardLink?.start()
+        guardLink?.start(onLease: proxy.supervisor.setLease)
         let observing = Task { () -> Void in await postgres?.observe() }
         let keeping = Task { await self.pruneQuarantine() }
         let certifying = [Task { await self.renewCertificates() }, Task { await self.followCertificates(renewals) }]
@@ -93,9 +93,10 @@ extension Daemon {
         }
     }
 
-    /// API and PostgreSQL show a new certificate from the next connection on; those that are open go on.
+    /// Proxy, API and PostgreSQL show a new certificate from the next connection on; those that are open go on.
     private func followCertificates(_ changes: AsyncStream<Void>) async {
         for await _ in changes {
+            proxy.configure()
             do throws(BastionError) { try api.reloadCertificates(live.configuration.apiTLS) } catch {
                 effects.log(NodeEvent(.error, "certificates.unusable", error.message, ["detail": error.detail ?? ""]))
             }
@@ -157,16 +158,22 @@ extension Daemon {
     ) async -> Int32 {
         driver.submit(order)
         await effects.waitForMayStop(atMost: limit)
-        await shutDown(observing, serving)
+        // PX16: below this level the next daemon may be of a release that binds the ports itself.
+        let keepsPorts = await driver.look { $0.state.featureLevel >= FeatureLevel.journals }
+        let departure: ProxySupervisor.Departure =
+            if case .machineStops = order { .endSessions } else { keepsPorts ? .keepPorts : .closePorts }
+        await shutDown(observing, serving, departure: departure)
         return 0
     }
 
-    private func shutDown(_ observing: Task<Void, Never>, _ serving: Task<BastionError?, Never>) async {
+    private func shutDown(
+        _ observing: Task<Void, Never>, _ serving: Task<BastionError?, Never>, departure: ProxySupervisor.Departure = .endSessions
+    ) async {
         address?.stop()
         await api.stop()
         _ = await serving.value
         observing.cancel()
-        await proxy.stop()
+        proxy.supervisor.stop(departure)
         driver.stop()
         await transport.stop()
         guardLink?.stop()

@@ -28,7 +28,7 @@ package final class Daemon: Sendable {
     let storage: StorageQueue
     let driver: NodeDriver
     let transport: PeerTransport
-    let proxy: ProxyServer
+    let proxy: ProxyAdapter
     let postgres: PostgresLink?
     let guardLink: GuardLink?
     let address: AddressKeeper?
@@ -93,7 +93,7 @@ package final class Daemon: Sendable {
             names: { [live] in live.configuration.certificateNames }, onEvent: { effects.log($0) })
         // Before anybody reads them.
         _ = certificates.check(leads: false)
-        // Decision 0033: the core runs where its messages come and go, and clients have loops of their own.
+        // Decision 0033: the core runs where its messages come and go, and the API has loops of its own.
         let members = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let clients = MultiThreadedEventLoopGroup(numberOfThreads: 2)
         driver = NodeDriver(node: node, loop: members.next(), outside: effects, wallClock: wallClockMilliseconds)
@@ -118,9 +118,7 @@ package final class Daemon: Sendable {
         hooks = HookDesk(configuration, log: { effects.log($0) }, answer: { submit(.hookAnswered($0, refusal: $1)) })
         effects.connect(hooks)
         address = VirtualAddressLink.make(configuration, submit: submit, metrics: metrics)
-        proxy = ProxyServer(
-            settings: configuration.proxySettings, eventLoopGroup: clients,
-            deadline: { [guardLink] in guardLink?.isBeforeDeadline ?? true }, observer: { [metrics] in metrics.note($0) })
+        proxy = ProxyAdapter(live: live, program: program, access: access, metrics: metrics, submit: submit, log: { effects.log($0) })
         let archives = ArchiveDesk(
             driver: driver, gateway: gateway, configurationPath: path, dataDirectory: configuration.postgresql?.dataDirectory,
             folder: configuration.node.stateDirectory)
@@ -135,11 +133,17 @@ package final class Daemon: Sendable {
                 }),
             node: Daemon.apiNode(gateway, metrics, proxy, live, path, driver, logs, archives), logger: logger, eventLoopGroup: clients)
         live.onReload { [api, transport] configuration throws(BastionError) in
+            try configuration.checkProxyCertificate()
             // The node's own are shown as soon as they change.
             if configuration.api.tls != nil { try api.reloadCertificates(configuration.apiTLS) }
             try transport.protect(with: configuration.memberKeys, files: configuration.memberCertificates)
         }
         live.onApplied { [hooks] in hooks.reload($0) }
+        live.onApplied { [certificates, proxy] _ in
+            // proxy.tls_names may have changed.
+            _ = certificates.check(leads: false)
+            proxy.configure()
+        }
         live.onApplied { [postgres] in
             guard let settings = $0.postgresql else { return }
             postgres?.setHealth(interval: settings.healthInterval, timeout: settings.healthTimeout)
@@ -148,12 +152,9 @@ package final class Daemon: Sendable {
         desk.connect(
             NodeDesk.Services(
                 view: { [gateway] in await gateway.view() },
-                connections: { [proxy] in
-                    proxy.sessions().map {
-                        ProxySessions(backend: $0.backend.node, portType: $0.portType.rawValue, active: $0.count)
-                    }
-                },
-                metrics: { [gateway, metrics, proxy] in metrics.render(await gateway.view(), proxy) },
+                connections: { [proxy] in await proxy.sessions() },
+                clients: { [proxy] in await proxy.supervisor.activity(includesClients: true).clients },
+                metrics: { [gateway, metrics, proxy] in metrics.render(await gateway.view(), await proxy.supervisor.activity()) },
                 logs: { [logs] in logs.ring?.records($0) ?? [] },
                 memory: { [driver] query in
                     await driver.look { $0.memory(query, now: SystemClock.now(), wallTime: wallClockMilliseconds()) }
@@ -179,7 +180,7 @@ package final class Daemon: Sendable {
                     try await inspector.answer(inspection, metadata)
                 }))
         effects.connect(
-            storage: storage, transport: transport, proxy: proxy, postgres: postgres, guardLink: guardLink,
+            storage: storage, transport: transport, proxy: proxy.supervisor, postgres: postgres, guardLink: guardLink,
             address: address, driver: driver, peers: peers, signals: signals, certificates: certificates)
         peers.connect(transport: transport, gateway: gateway, postgres: postgres?.server)
     }
@@ -217,17 +218,15 @@ package final class Daemon: Sendable {
     }
 
     private static func apiNode(
-        _ gateway: DaemonGateway, _ metrics: NodeMetrics, _ proxy: ProxyServer, _ live: LiveSettings, _ path: String,
+        _ gateway: DaemonGateway, _ metrics: NodeMetrics, _ proxy: ProxyAdapter, _ live: LiveSettings, _ path: String,
         _ driver: NodeDriver, _ logs: LogControl, _ archives: ArchiveDesk
     ) -> APINode {
         var node = APINode(
             gateway: gateway,
-            metricsText: { metrics.render(await gateway.view(), proxy) },
+            metricsText: { metrics.render(await gateway.view(), await proxy.supervisor.activity()) },
             reload: { () async throws(BastionError) in try live.reload(path, driver, logs) },
             connections: {
-                proxy.sessions().map {
-                    APINode.Connection(backend: $0.backend.node.rawValue, portType: $0.portType.rawValue, active: $0.count)
-                }
+                await proxy.sessions().map { APINode.Connection(backend: $0.backend.rawValue, portType: $0.portType, active: $0.active) }
             },
             isLive: { driver.millisecondsSinceStep < 2000 },
             recordRequest: { metrics.note(method: $0, path: $1, status: $2, seconds: $3) })

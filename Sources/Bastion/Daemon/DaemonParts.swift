@@ -7,7 +7,6 @@ import HTTPAPI
 import NodeCore
 import Operations
 import PostgresControl
-import ProxyServer
 import RaftCore
 import RaftIO
 
@@ -37,13 +36,6 @@ extension NodeConfiguration {
     var memberKeys: MemberKeys? {
         guard raft.tls == nil, let secret = raft.secret ?? api.authToken else { return nil }
         return MemberKeys(secret: Array(secret.revealed.utf8), previous: raft.previousSecret.map { Array($0.revealed.utf8) })
-    }
-
-    var proxySettings: ProxySettings {
-        ProxySettings(
-            bindHosts: proxyHosts, primaryPort: proxy.primaryPort.number, replicaPort: proxy.replicaPort.number,
-            localNode: node.name, connectTimeout: proxy.connectTimeout, drainTimeout: proxy.drainTimeout,
-            ownAddresses: [node.address.text])
     }
 
     func apiSettings(
@@ -136,6 +128,7 @@ extension NodeConfiguration {
         p.leaseMilliseconds = failover.primaryLease?.inMilliseconds
         p.pauseLeaseMilliseconds = failover.pauseLease.inMilliseconds
         p.replicaMaxLagBytes = proxy.replicaMaxLag.bytes
+        p.switchoverDrainTimeout = proxy.switchoverDrainTimeout
         p.restartHoldMilliseconds = failover.restartHold.inMilliseconds
         p.requiresWatchdog = watchdog.mode == .required
         p.asksBeforePromotion = !hooks.beforePromotion.isEmpty

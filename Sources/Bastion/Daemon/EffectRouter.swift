@@ -30,7 +30,7 @@ package final class EffectRouter: EffectPerformer {
     private struct Parts: Sendable {
         var storage: StorageQueue
         var transport: PeerTransport
-        var proxy: ProxyServer
+        var proxy: ProxySupervisor
         var postgres: PostgresLink?
         var guardLink: GuardLink?
         var address: AddressKeeper?
@@ -52,7 +52,7 @@ package final class EffectRouter: EffectPerformer {
     }
 
     func connect(
-        storage: StorageQueue, transport: PeerTransport, proxy: ProxyServer, postgres: PostgresLink?,
+        storage: StorageQueue, transport: PeerTransport, proxy: ProxySupervisor, postgres: PostgresLink?,
         guardLink: GuardLink?, address: AddressKeeper?, driver: NodeDriver, peers: PeerDirectory,
         signals: DaemonSignals, certificates: NodeCertificates
     ) {

@@ -9,7 +9,8 @@ package final class NodeDesk: Sendable {
     /// What the daemon can do for a request; one closure per need, so that the desk knows no adapter.
     struct Services: Sendable {
         var view: @Sendable () async -> ClusterView
-        var connections: @Sendable () -> [ProxySessions]
+        var connections: @Sendable () async -> [ProxySessions]
+        var clients: @Sendable () async -> [ProxiedClient]
         var metrics: @Sendable () async -> String
         var logs: @Sendable (LogQuery) -> [LogRecord]
         var memory: @Sendable (MemoryQuery) async -> ClusterMemory?
@@ -38,7 +39,8 @@ package final class NodeDesk: Sendable {
             view.decisions = []
             return .view(view)
         case .inspect(let inspection): return .inspected(try await services.inspect(inspection, metadata))
-        case .connections: return .connections(services.connections())
+        case .connections: return .connections(await services.connections())
+        case .clients: return .clients(await services.clients())
         case .mintToken: return .token(TokenMint.mint())
         case .metrics: return .text(await services.metrics())
         case .logs(let query): return .logs(services.logs(query))

@@ -7,7 +7,7 @@ import Telemetry
 
 /// The states of the metrics page, read from the view at the moment somebody asks.
 extension NodeMetrics {
-    func render(_ view: ClusterView, _ proxy: ProxyServer) -> String {
+    func render(_ view: ClusterView, _ proxy: ProxyActivity) -> String {
         setRaft(view.raft)
         setServer(view)
         setChanges(view)
@@ -98,15 +98,21 @@ extension NodeMetrics {
     }
 
     /// Label values that became known: each server of the cluster has its series from then on.
-    private func setBackends(_ view: ClusterView, _ proxy: ProxyServer) {
+    private func setBackends(_ view: ClusterView, _ proxy: ProxyActivity) {
         let backends = view.nodes.filter { $0.kind == .data }.map(\.name.rawValue)
-        registry.introduce("proxy_backend_connections_active", each: backends, PortType.allCases.map(\.rawValue))
+        for port in PortType.allCases {
+            registry.gauge("proxy_connections_active", port.rawValue).set(Double(proxy.active[port] ?? 0))
+            for backend in backends {
+                let count = proxy.sessions.filter { $0.backend.node.rawValue == backend && $0.portType == port }.reduce(0) { $0 + $1.count }
+                registry.gauge("proxy_backend_connections_active", backend, port.rawValue).set(Double(count))
+            }
+        }
         for name in ["pool_connections_idle", "pool_connections_in_use", "pool_wait_duration_seconds"] {
             registry.introduce(name, each: backends)
         }
         registry.introduce("pool_connections_acquired_total", each: backends, ["pool", "new", "waiter"])
         registry.introduce("pool_connection_errors_total", each: backends, ["dial", "timeout"])
-        registry.gauge("proxy_epoch").set(Double(proxy.table.epoch.rawValue))
+        registry.gauge("proxy_epoch").set(Double(proxy.epoch.rawValue))
     }
 }
 
@@ -115,6 +121,7 @@ extension NodeConfiguration {
     var certificateFiles: [NodeMetrics.Certificate] {
         let files: [(name: String, path: String?)] = [
             ("raft", raft.tls?.certificateFile), ("raft_ca", raft.tls?.authorityFile), ("api", api.tls?.certificateFile),
+            ("proxy", proxy.certificateFile),
         ]
         return files.compactMap { file in file.path.map { NodeMetrics.Certificate(name: file.name, path: $0) } }
     }

@@ -71,21 +71,16 @@ final class NodeMetrics: Sendable {
         }
     }
 
-    func note(_ event: ProxyEvent) {
+    func note(_ event: ProxyEvent, count: Int) {
         switch event {
-        case .accepted(let port):
-            registry.counter("proxy_connections_total", port.rawValue).increment()
-            registry.gauge("proxy_connections_active", port.rawValue).add(1)
-        case .closed(let port): registry.gauge("proxy_connections_active", port.rawValue).add(-1)
-        case .joined(let port, let backend):
-            registry.gauge("proxy_backend_connections_active", backend.rawValue, port.rawValue).add(1)
-        case .parted(let port, let backend):
-            registry.gauge("proxy_backend_connections_active", backend.rawValue, port.rawValue).add(-1)
+        case .accepted(let port): registry.counter("proxy_connections_total", port.rawValue).increment(by: UInt64(count))
         case .routingFailed(let port, let reason, _):
-            registry.counter("proxy_routing_errors_total", port.rawValue, reason.rawValue).increment()
-        case .cut(_, let reason, _): registry.counter("proxy_sessions_cut_total", reason.rawValue).increment()
-        case .held: break
-        case .holdEnded(let duration, _): registry.histogram("proxy_hold_seconds").observe(duration.inSeconds)
+            registry.counter("proxy_routing_errors_total", port.rawValue, reason.rawValue).increment(by: UInt64(count))
+        case .cut(_, let reason, _): registry.counter("proxy_sessions_cut_total", reason.rawValue).increment(by: UInt64(count))
+        case .moved: registry.counter("proxy_sessions_moved_total", "moved").increment(by: UInt64(count))
+        case .notMoved: registry.counter("proxy_sessions_moved_total", "ended").increment(by: UInt64(count))
+        case .holdEnded(let duration, _): for _ in 0..<count { registry.histogram("proxy_hold_seconds").observe(duration.inSeconds) }
+        case .closed, .joined, .parted, .held, .refused, .reached, .certificateUnusable: break
         }
     }
 }

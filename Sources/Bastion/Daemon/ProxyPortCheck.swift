@@ -2,6 +2,7 @@ import ClusterModel
 import ConfigFiles
 import Glibc
 import PostgresControl
+import ProxyServer
 
 /// P01: a server that occupies a port the proxy needs stops the start, before anything was touched.
 struct ProxyPortCheck {
@@ -9,6 +10,8 @@ struct ProxyPortCheck {
 
     /// - Throws: `invalid_configuration` with the port and both ways out.
     func check() throws(BastionError) {
+        // PX16: the proxy process of the last daemon may still have the ports.
+        guard !ControlSockets(runDirectory: configuration.node.runDirectory).hasProcess else { return }
         let proxy = configuration.proxy
         for (key, port) in [("proxy.primary_port", proxy.primaryPort.number), ("proxy.replica_port", proxy.replicaPort.number)] {
             for host in configuration.proxyHosts where isInUse(host, port) { throw conflict(key, port) }

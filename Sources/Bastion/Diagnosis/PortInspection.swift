@@ -1,6 +1,7 @@
 import ClusterModel
 import ConfigFiles
 import Glibc
+import ProxyServer
 
 /// Who uses the ports of a configuration.
 struct PortInspection {
@@ -20,11 +21,13 @@ struct PortInspection {
         }
         let isOurs = isDaemon || daemonRuns
         let hasServer = configuration.postgresql?.dataDirectory.flatMap { MachineInspection.postmaster($0) } != nil
+        let hasProxy = isOurs || ControlSockets(runDirectory: configuration.node.runDirectory).hasProcess
         return wanted.flatMap { want in
             want.hosts.map { host in
                 var facts = look(want.key, host, want.port)
                 // A port that is taken by whom it is meant for.
-                if facts.state == .taken, want.key == "postgresql.port" ? hasServer : isOurs { facts.state = .listening }
+                let isMeant = want.key == "postgresql.port" ? hasServer : want.key.hasPrefix("proxy.") ? hasProxy : isOurs
+                if facts.state == .taken, isMeant { facts.state = .listening }
                 return facts
             }
         }

@@ -109,9 +109,9 @@ extension Sandbox {
         return kill(pid, number) == 0
     }
 
-    /// The whole node at once: daemon, guard and every PostgreSQL process, as if the machine had lost power.
+    /// The whole node at once: daemon, guard, proxy and every PostgreSQL process, as if the machine had lost power.
     package func killNode(_ node: SandboxNode) {
-        let own = [guardPID(node), daemonPID(node)].compactMap { $0 }
+        let own = [guardPID(node), daemonPID(node)].compactMap { $0 } + proxyPIDs(node)
         let servers = SandboxProcesses.servers(layout.dataDirectory(node))
         // Stopped first, so that nobody sees another die and reacts.
         for pid in own + servers { kill(pid, SIGSTOP) }
@@ -131,9 +131,11 @@ extension Sandbox {
             for pid in SandboxProcesses.builders(layout.dataDirectory(node) + ".") { kill(pid, SIGKILL) }
         }
         for node in layout.nodes { signal(SIGTERM, .guardProcess, node) }
+        let proxies = layout.nodes.flatMap(proxyPIDs)
+        for pid in proxies { kill(pid, SIGKILL) }
         // On a busy machine a killed process needs a moment to end, and may have no guard yet.
         let isDown = await reached(seconds: 15) {
-            self.layout.nodes.allSatisfy { self.guardPID($0) == nil } && !daemons.contains { SandboxProcesses.exists($0) }
+            self.layout.nodes.allSatisfy { self.guardPID($0) == nil } && !(daemons + proxies).contains { SandboxProcesses.exists($0) }
         }
         if !isDown { for node in layout.nodes { killNode(node) } }
         for node in layout.nodes {

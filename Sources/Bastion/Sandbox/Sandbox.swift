@@ -82,6 +82,11 @@ package struct Sandbox: Sendable {
         SandboxProcesses.find(arguments: ["guard", "--state-dir", layout.stateDirectory(node)])
     }
 
+    /// More than one after an upgrade, while the older ones have sessions.
+    package func proxyPIDs(_ node: SandboxNode) -> [Int32] {
+        SandboxProcesses.findAll(arguments: ProxyEntry.arguments(runDirectory: layout.runDirectory(node)))
+    }
+
     package func postmasterPID(_ node: SandboxNode) -> Int32? {
         guard let text = TextFiles.read(layout.dataDirectory(node) + "/postmaster.pid"),
             let pid = text.split(separator: "\n").first.flatMap({ Int32($0) }), SandboxProcesses.exists(pid)

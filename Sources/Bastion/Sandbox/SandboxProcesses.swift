@@ -33,14 +33,10 @@ enum SandboxProcesses {
     }
 
     /// The process whose arguments after its name begin with these.
-    static func find(arguments wanted: [String]) -> Int32? {
-        for name in TextFiles.entries("/proc") {
-            guard let pid = Int32(name), Array(arguments(pid).dropFirst().prefix(wanted.count)) == wanted,
-                state(pid) != "Z"
-            else { continue }
-            return pid
-        }
-        return nil
+    static func find(arguments wanted: [String]) -> Int32? { findAll(arguments: wanted).first }
+
+    static func findAll(arguments wanted: [String]) -> [Int32] {
+        TextFiles.entries("/proc").compactMap { Int32($0) }.filter { arguments($0).dropFirst().starts(with: wanted) && state($0) != "Z" }
     }
 
     /// Where the daemons that run have their configuration, if that is as in a sandbox: `DIRECTORY/node1/pgbastion.yaml`.

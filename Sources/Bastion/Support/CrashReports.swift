@@ -4,7 +4,7 @@ import Glibc
 import Operations
 import Telemetry
 
-/// What daemon and guard say when they crash: a line on standard error, and a file that the next start and `doctor` tell of.
+/// What daemon, guard and proxy say when they crash: a line on standard error, and a file that the next start and `doctor` tell of.
 struct CrashReports: Sendable {
     private let directory: String
 
@@ -19,12 +19,12 @@ struct CrashReports: Sendable {
 
     /// The last crash of each process, the newest kept.
     var known: [CrashFacts] {
-        ["daemon", "guard"].compactMap { who in read(path(who)) ?? read(told(who)) }
+        ["daemon", "guard", "proxy"].compactMap { who in read(path(who)) ?? read(told(who)) }
     }
 
     /// Logs what was left since the start before, once.
     func tell(_ logs: LogControl) {
-        for who in ["daemon", "guard"] {
+        for who in ["daemon", "guard", "proxy"] {
             guard let crash = read(path(who)) else { continue }
             logs.write(
                 .error, "the \(who) before this one crashed: \(crash.cause)",

@@ -2,7 +2,7 @@
 // otherwise; every descriptor is made with close-on-exec. The implementations are grouped by file: clocks and
 // descriptors (clinux.c), processes (process.c), the process sweep of the guard (sweep.c), network addresses
 // (address.c, own.c, declared in pgb_address.h), crash reports (crash.c, pgb_crash.h), libraries on demand (library.c), the watchdog
-// device (watchdog.c, pgb_watchdog.h).
+// device (watchdog.c, pgb_watchdog.h), sockets of the proxy (socket.c, pgb_socket.h).
 #pragma once
 #include <stddef.h>
 #include <stdint.h>
@@ -11,6 +11,7 @@
 #include "pgb_crash.h"
 #include "pgb_library.h"
 #include "pgb_machine.h"
+#include "pgb_socket.h"
 #include "pgb_watchdog.h"
 
 #ifdef __cplusplus

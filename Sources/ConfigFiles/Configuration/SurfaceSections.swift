@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 
 /// What clients, people and other programs meet: proxy, vip, api, metrics, log.
@@ -10,6 +11,16 @@ extension NodeConfiguration {
         package var drainTimeout = Duration.seconds(30)
         package var connectTimeout = Duration.seconds(5)
         package var replicaMaxLag = SizeValue(bytes: 16 << 20)
+        package var switchoverDrainTimeout: Duration = .seconds(3)
+        package var movesSessions: Bool = false
+        package var tlsMode: ProxyTLSMode = .auto
+        package var certificateFile: String?
+        package var keyFile: String?
+        package var certificateNames: [String] = []
+        package var loadBalancers: [IPNetwork] = []
+        /// nil: as the machine allows.
+        package var threads: Int?
+        package var maxSessions: Int?
         package var pool = ConnectionPool()
     }
 
@@ -82,14 +93,42 @@ extension ConfigurationKey {
         Self("proxy.connect_timeout", \.proxy.connectTimeout, .duration(.milliseconds(10) ... .seconds(600)), "longest wait for a server"),
         Self("proxy.replica_max_lag", \.proxy.replicaMaxLag, .size, "a replica further behind leaves the rotation", .cluster),
         Self(
+            "proxy.switchover_drain_timeout", \.proxy.switchoverDrainTimeout, .duration(.zero ... .seconds(30)),
+            "how long a switchover waits for open transactions; other sessions are paused meanwhile", [.cluster, .reload]),
+        Self(
+            "proxy.move_sessions", \.proxy.movesSessions, .flag,
+            "a switchover moves idle sessions to the new primary; applies to sessions that begin afterwards", [.cluster, .reload]),
+        Self(
+            "proxy.tls_mode", \.proxy.tlsMode, .choice,
+            "where a client's TLS ends; auto: at the proxy if access rules are enforced and none needs client certificates or GSSAPI",
+            .reload),
+        Self(
+            "proxy.tls_cert", \.proxy.certificateFile, .optional(.path), "certificate that clients see; with proxy.tls_key", .reload,
+            standard: "your own in postgresql.conf, else that of the node", example: "/etc/pgbastion/proxy.crt"),
+        Self(
+            "proxy.tls_key", \.proxy.keyFile, .optional(.path), "its key; both are read again on reload", .reload,
+            example: "/etc/pgbastion/proxy.key"),
+        Self(
+            "proxy.tls_names", \.proxy.certificateNames, .list(of: "a host name or an IP address") { HostAddress($0)?.text },
+            "further names in the node's certificate, such as the DNS name of the virtual IP", .reload, example: "db.example.com"),
+        Self(
+            "proxy.load_balancers", \.proxy.loadBalancers, .list(of: "an IP address or a network") { IPNetwork($0) },
+            "connections from these must begin with a PROXY protocol header, which names the real client", .reload, example: "10.0.2.0/28"),
+        Self(
+            "proxy.threads", \.proxy.threads, .optional(.integer(1...256)), "threads of the proxy process",
+            standard: "half of the processors, at most 16", example: "4"),
+        Self(
+            "proxy.max_sessions", \.proxy.maxSessions, .optional(.integer(1...1_000_000)), "further clients are refused", .reload,
+            standard: "as the limit of open files and the memory allow", example: "10000"),
+        Self(
             "proxy.pool.enabled", \.proxy.pool.isEnabled, .flag,
-            "server connections opened in advance; without effect in this version, true gives a warning"),
-        Self("proxy.pool.max_pool_size", \.proxy.pool.maxPoolSize, .integer(1...10_000), "at most so many per server"),
-        Self("proxy.pool.min_idle_conns", \.proxy.pool.minIdleConnections, .integer(0...10_000), "so many kept ready"),
-        Self("proxy.pool.idle_timeout", \.proxy.pool.idleTimeout, .duration(poolTimes), "an unused one is closed after"),
-        Self("proxy.pool.max_conn_lifetime", \.proxy.pool.maxConnectionLifetime, .duration(poolTimes), "any one is closed after"),
-        Self("proxy.pool.health_check_period", \.proxy.pool.healthCheckPeriod, .duration(poolTimes), "how often they are checked"),
-        Self("proxy.pool.acquire_timeout", \.proxy.pool.acquireTimeout, .duration(poolTimes), "longest wait for one"),
+            "without effect, like all proxy.pool keys; true gives a warning. For pooling, put PgBouncer in front of the proxy"),
+        Self("proxy.pool.max_pool_size", \.proxy.pool.maxPoolSize, .integer(1...10_000), "without effect"),
+        Self("proxy.pool.min_idle_conns", \.proxy.pool.minIdleConnections, .integer(0...10_000), "without effect"),
+        Self("proxy.pool.idle_timeout", \.proxy.pool.idleTimeout, .duration(poolTimes), "without effect"),
+        Self("proxy.pool.max_conn_lifetime", \.proxy.pool.maxConnectionLifetime, .duration(poolTimes), "without effect"),
+        Self("proxy.pool.health_check_period", \.proxy.pool.healthCheckPeriod, .duration(poolTimes), "without effect"),
+        Self("proxy.pool.acquire_timeout", \.proxy.pool.acquireTimeout, .duration(poolTimes), "without effect"),
     ]
 
     static let vipKeys: [ConfigurationKey] = [

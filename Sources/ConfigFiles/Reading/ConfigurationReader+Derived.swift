@@ -91,9 +91,9 @@ extension ConfigurationReader {
 
     private func deriveAPISecurity(_ api: inout NodeConfiguration.API) {
         let hasCertificate = collector.isWritten("api.tls_cert")
-        if hasCertificate != collector.isWritten("api.tls_key") {
-            let missing = hasCertificate ? "api.tls_key" : "api.tls_cert"
-            collector.error(about: "api", "\"\(missing)\" is missing", hint: "give both tls_cert and tls_key, or neither")
+        for section in ["api", "proxy"] where collector.isWritten("\(section).tls_cert") != collector.isWritten("\(section).tls_key") {
+            let missing = collector.isWritten("\(section).tls_cert") ? "\(section).tls_key" : "\(section).tls_cert"
+            collector.error(about: section, "\"\(missing)\" is missing", hint: "give both tls_cert and tls_key, or neither")
         }
         if api.certificates.authority != nil, !hasCertificate {
             collector.error(

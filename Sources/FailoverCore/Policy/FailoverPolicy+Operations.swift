@@ -290,12 +290,11 @@ extension FailoverPolicy {
             }
             return
         }
-        advance(operation, .hold, "new sessions wait", &d)
+        if drain(operation, c).isPrepared { advance(operation, .hold, "new sessions wait", &d) }
     }
 
     private func holdSessions(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
-        guard memory.timeInPhase(c.now) >= settings.holdTime else { return }
-        advance(operation, .stop, "\(operation.from?.rawValue ?? "") shuts down", &d)
+        if let detail = drain(operation, c).stopDetail(primary: operation.from) { advance(operation, .stop, detail, &d) }
     }
 
     private mutating func stopAndReceive(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {

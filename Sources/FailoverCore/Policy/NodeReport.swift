@@ -55,6 +55,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var slotCopies: [SlotCopy]?
     /// The primary under which they were looked at.
     package var slotsUnder: FencingToken?
+    /// PX14; nil from a member that does not say.
+    package var proxy: ProxyReport?
 
     package init(node: NodeName, memberID: MemberID, version: String) {
         self.node = node

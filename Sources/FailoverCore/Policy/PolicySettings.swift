@@ -50,7 +50,10 @@ package struct PolicySettings: Sendable, Hashable {
     package var leaseTimeout: Duration = .seconds(3)
     /// Counted from the last progress, like `stopTimeout`, `primaryStartTimeout` and `promoteTimeout`.
     package var checkpointTimeout: Duration = .seconds(60)
+    /// What a switchover gives a proxy that reports nothing.
     package var holdTime: Duration = .milliseconds(30)
+    /// PX14: how long a switchover waits for open transactions.
+    package var switchoverDrainTimeout: Duration = .seconds(3)
     /// D39: fast stop, then the backends are terminated.
     package var stopTimeout: Duration = .seconds(5)
     package var receiveTimeout: Duration = .seconds(2)

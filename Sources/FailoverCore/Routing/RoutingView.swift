@@ -30,6 +30,8 @@ package struct RoutingView: Sendable {
     package var table: RoutingTable {
         var table = RoutingTable()
         table.splitBrain = splitBrain
+        table.enforcesAccess = state.enforcesAccessRules
+        table.switchover = switchover
         table.replicas = replicas.map(backend)
         let encryption = state.dataNodes.compactMap { reports[$0.name]?.report.facts?.server?.encryption }.filter(\.isOn)
         table.isPlain = !encryption.isEmpty && encryption.allSatisfy { $0.isForMembers == true }
@@ -68,6 +70,14 @@ package struct RoutingView: Sendable {
     private var isHolding: Bool {
         guard let operation = state.operation, operation.kind == .switchover else { return false }
         return [.hold, .stop, .undo, .promote].contains(operation.phase)
+    }
+
+    /// PX14.
+    private var switchover: RoutingTable.Switchover? {
+        guard let operation = state.operation, operation.kind == .switchover, isHolding || operation.phase == .checkpoint,
+            let target = operation.to.flatMap({ state.nodes[$0] })
+        else { return nil }
+        return RoutingTable.Switchover(id: operation.id, target: backend(target))
     }
 
     /// PX4: why a data node is out of rotation for the replica port; nil: it is in.

@@ -137,12 +137,18 @@ extension RuleTable {
         PX2 without contact with a Raft leader, no new sessions are routed to the primary unless it is local and holds the lease
         PX3 without a primary, new sessions wait a limited time for the next one and are then refused
         PX4 the replica port routes to streaming replicas with low lag
-        PX5 the startup packet is validated, and TLS is passed through
+        PX5 the startup packet is validated before a server is chosen
         PX6 proxy errors use PostgreSQL's message format and include a hint
         PX7 the proxy's sessions, buffers and waits are bounded
         PX8 a proxy never connects to itself
         PX9 a local primary's responses are relayed to clients only until the lease deadline
         PX10 the proxy counts sessions, disconnections and waits
+        PX11 the proxy grants a client no more than pg_hba.conf grants its own address
+        PX12 only a configured load balancer can name the real client, and it must
+        PX13 TLS that ends at the proxy is encrypted again to the server, with channel binding on both connections
+        PX14 a switchover waits a limited time until no proxy has an open transaction
+        PX15 an idle session moves to the new primary with its state, or it ends
+        PX16 sessions outlive a restart of the daemon, and the lease deadline still applies to them
         VI1 the virtual IP is held only under a lease
         VI2 the kernel removes the virtual IP unless the daemon renews it
         VI3 the virtual IP is probed before assignment and announced afterwards

@@ -16,7 +16,7 @@ struct TLSContexts: Sendable {
         let identity = TLSContext.Identity(certificate: files.certificatePath, key: files.keyPath)
         let trust = files.caPath.map { TLSContext.Trust.authorities($0) } ?? .everybody
         do throws(TLSError) {
-            clients = [try .client(identity, trust: trust)]
+            clients = [try .client(identity, trust: trust, acceptsReachedAddress: true)]
             server = try .server(identity, trust: trust)
         } catch {
             throw BastionError(

@@ -7,7 +7,7 @@ import Glibc
 /// Safety: nothing is changed after `init`, and the library counts the connections that use it itself.
 package final class TLSContext: @unchecked Sendable {
     /// What this side shows of itself: PEM files.
-    package struct Identity: Sendable, Hashable {
+    package struct Identity: Sendable, Hashable, Codable {
         package var certificate: String
         package var key: String
 
@@ -33,15 +33,30 @@ package final class TLSContext: @unchecked Sendable {
     let isServer: Bool
     /// Not nil: the other side proves that it has one of these, and nobody shows a certificate.
     let ring: KeyRing?
+    private(set) var acceptsReachedAddress: Bool = false
 
     /// For connections that this side opens: the other side's certificate must also be one for its name or address.
-    package static func client(_ identity: Identity? = nil, trust: Trust) throws(TLSError) -> TLSContext {
-        try TLSContext(isServer: false, identity, trust)
+    ///
+    /// - Parameter acceptsReachedAddress: A certificate for the address that a name resolved to counts for that name. Only for a CA whose
+    ///   certificates all deserve the same trust, because DNS is not authenticated.
+    package static func client(_ identity: Identity? = nil, trust: Trust, acceptsReachedAddress: Bool = false) throws(TLSError)
+        -> TLSContext
+    {
+        let context: TLSContext = try TLSContext(isServer: false, identity, trust)
+        context.acceptsReachedAddress = acceptsReachedAddress
+        return context
     }
 
     /// For connections that others open. They have no name worth checking: that their certificate was signed is what counts.
     package static func server(_ identity: Identity, trust: Trust = .everybody) throws(TLSError) -> TLSContext {
         try TLSContext(isServer: true, identity, trust)
+    }
+
+    /// For PostgreSQL's clients, which name the protocol with ALPN from version 17 on.
+    package static func postgresServer(_ identity: Identity) throws(TLSError) -> TLSContext {
+        let context: TLSContext = try server(identity)
+        pgb_tls_accept_postgresql(context.pointer)
+        return context
     }
 
     /// For connections whose other side must have the same key, in either direction; a client shows the first one of the ring.
@@ -91,6 +106,11 @@ package final class TLSContext: @unchecked Sendable {
         }
         guard SSL_CTX_use_PrivateKey_file(pointer, identity.key, SSL_FILETYPE_PEM) == 1 else {
             throw TLSError("key: \(OpenSSL.takeError())")
+        }
+        // A key of another algorithm is stored beside the certificate without being compared with it.
+        guard SSL_CTX_check_private_key(pointer) == 1 else {
+            ERR_clear_error()
+            throw TLSError("key: it does not match the certificate")
         }
     }
 

@@ -3,19 +3,27 @@ import Digests
 import NIOCore
 
 /// One end of a TLS connection as a machine of bytes: what arrived goes in, what is to be sent comes out. It knows no socket.
-final class TLSSession {
+package final class TLSSession {
     /// How a step ended.
-    enum Outcome {
+    package enum Outcome {
         case done
         /// Everything that arrived was used.
         case needsMore
         /// The other side said that nothing follows.
         case ended
         case failed(TLSError)
+
+        /// Nothing more can be read.
+        package var isFinal: Bool {
+            switch self {
+            case .done, .needsMore: false
+            case .ended, .failed: true
+            }
+        }
     }
 
     /// Limit of TLS: bytes of one record.
-    static let recordBytes = 16_384
+    package static let recordBytes = 16_384
     /// Room for what a record has beside its content: 22 bytes with TLS 1.3, a few more with TLS 1.2.
     static let recordOverhead = 64
 
@@ -39,7 +47,7 @@ final class TLSSession {
     /// - Parameters:
     ///   - host: The name that was dialled; nil for an address, and on the side of the server.
     ///   - address: Where the connection really leads.
-    init(_ context: TLSContext, host: String?, address: String?) throws(TLSError) {
+    package init(_ context: TLSContext, host: String?, address: String?) throws(TLSError) {
         self.context = context
         self.host = host
         self.address = address
@@ -66,13 +74,16 @@ final class TLSSession {
     // MARK: Steps
 
     /// Takes what arrived, at most `recordBytes`; a step that uses it must follow.
-    func take(_ piece: ByteBuffer) {
-        precondition(piece.readableBytes <= TLSSession.recordBytes, "\(piece.readableBytes) bytes arrived in one piece")
-        if firstByte == nil { firstByte = piece.getInteger(at: piece.readerIndex) }
-        piece.withUnsafeReadableBytes { _ = BIO_write(arriving, $0.baseAddress, Int32($0.count)) }
+    func take(_ piece: ByteBuffer) { piece.withUnsafeReadableBytes { take($0) } }
+
+    package func take(_ piece: UnsafeRawBufferPointer) {
+        precondition(piece.count <= TLSSession.recordBytes, "\(piece.count) bytes arrived in one piece")
+        guard !piece.isEmpty else { return }
+        if firstByte == nil { firstByte = piece.first }
+        BIO_write(arriving, piece.baseAddress, Int32(piece.count))
     }
 
-    func shakeHands() -> Outcome {
+    package func shakeHands() -> Outcome {
         ERR_clear_error()
         let outcome = outcome(SSL_do_handshake(connection))
         guard case .done = outcome, context.ring != nil, SSL_session_reused(connection) != 1 else { return outcome }
@@ -80,7 +91,7 @@ final class TLSSession {
     }
 
     /// Decrypts what was taken, to its end.
-    func decrypt(into plain: inout ByteBuffer) -> Outcome {
+    package func decrypt(into plain: inout ByteBuffer) -> Outcome {
         while true {
             ERR_clear_error()
             var result: Int32 = 0
@@ -90,30 +101,38 @@ final class TLSSession {
                 return count
             }
             guard result == 1 else { return outcome(result) }
+            if BIO_ctrl_pending(arriving) == 0, SSL_has_pending(connection) == 0 { return .needsMore }
         }
     }
 
     /// Encrypts `plain` to the end of `sealed`.
     func encrypt(_ plain: ByteBuffer, into sealed: inout ByteBuffer) throws(TLSError) {
-        var rest = plain
-        while let piece = rest.readSlice(length: min(rest.readableBytes, TLSSession.recordBytes)), piece.readableBytes > 0 {
-            ERR_clear_error()
+        let failure: TLSError? = plain.withUnsafeReadableBytes { bytes in
+            do throws(TLSError) { try encrypt(bytes, into: &sealed) } catch { return error }
+            return nil
+        }
+        if let failure { throw failure }
+    }
+
+    package func encrypt(_ plain: UnsafeRawBufferPointer, into sealed: inout ByteBuffer) throws(TLSError) {
+        for offset in stride(from: 0, to: plain.count, by: TLSSession.recordBytes) {
             var written = 0
-            let result = piece.withUnsafeReadableBytes { SSL_write_ex(connection, $0.baseAddress, $0.count, &written) }
+            let result = SSL_write_ex(
+                connection, plain.baseAddress?.advanced(by: offset), min(plain.count - offset, TLSSession.recordBytes), &written)
             guard result == 1 else { throw TLSError("cannot encrypt: \(OpenSSL.takeError())") }
             collect(into: &sealed)
         }
     }
 
     /// Says that nothing follows; after a handshake that was completed only.
-    func sayGoodbye() {
+    package func sayGoodbye() {
         ERR_clear_error()
         SSL_shutdown(connection)
         ERR_clear_error()
     }
 
     /// What the steps want to have sent, to the end of `sealed`.
-    func collect(into sealed: inout ByteBuffer) {
+    package func collect(into sealed: inout ByteBuffer) {
         let count = BIO_ctrl_pending(leaving)
         guard count > 0 else { return }
         sealed.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { free in
@@ -129,6 +148,22 @@ final class TLSSession {
         let result = SSL_export_keying_material(connection, &key, count, label, label.utf8.count, nil, 0, 0)
         return result == 1 ? key : nil
     }
+
+    /// The hash of the server's certificate that SCRAM-SHA-256-PLUS binds to; nil if its signature has no hash function.
+    ///
+    /// - Source: RFC 5929, section 4.1.
+    package var channelBinding: [UInt8]? {
+        defer { ERR_clear_error() }
+        guard let certificate = context.isServer ? SSL_get_certificate(connection) : SSL_get0_peer_certificate(connection) else {
+            return nil
+        }
+        var hash: [UInt8] = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
+        let count: Int = Int(pgb_certificate_binding(certificate, &hash))
+        return count > 0 ? Array(hash.prefix(count)) : nil
+    }
+
+    /// What the other side showed, verified or not.
+    package var peerCertificate: Certificate? { SSL_get0_peer_certificate(connection).map { Certificate($0) } }
 
     // MARK: Causes
 
@@ -202,13 +237,13 @@ final class TLSSession {
         return 0
     }
 
-    /// A certificate counts when it has the name that was dialled, or the address that was reached.
+    /// A certificate must have the name that was dialled. The address that was reached counts only without a name, or between members.
     private func isMeant(by certificate: OpaquePointer) -> Bool {
         // The common name counts only in certificates that have no other names.
         let hasNames = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) >= 0
         let flags = hasNames ? UInt32(X509_CHECK_FLAG_NEVER_CHECK_SUBJECT) : 0
         if let host, X509_check_host(certificate, host, host.utf8.count, flags, nil) == 1 { return true }
-        guard let address else { return false }
+        guard let address, host == nil || context.acceptsReachedAddress else { return false }
         return X509_check_ip_asc(certificate, address, 0) == 1
     }
 }

@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 import NIOCore
 import NIOPosix
@@ -13,7 +14,7 @@ struct ProxyFixture: Sendable {
     let deadline: Watched<Bool>
 
     static func run(
-        servers count: Int = 2, encryptionAnswer: String = "N",
+        servers count: Int = 2, encryptionAnswer: String = "N", roles: [String: RoleCredentials] = [:],
         settings change: (inout ProxySettings) -> Void = { _ in },
         _ body: @Sendable (ProxyFixture) async throws -> Void
     ) async throws {
@@ -24,22 +25,35 @@ struct ProxyFixture: Sendable {
         var settings = ProxySettings(bindHosts: ["127.0.0.1"], primaryPort: 0, replicaPort: 0)
         // All clients of a test have one address.
         settings.sessionsTogether = 0
+        settings.threads = 2
         change(&settings)
         let events = Watched<[ProxyEvent]>([])
         let deadline = Watched(true)
         let proxy = ProxyServer(
-            settings: settings, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-            deadline: { deadline.value }, observer: { event in events.update { $0.append(event) } })
-        try await proxy.start()
+            settings: settings, deadline: { deadline.value }, roles: { question, answer in answer(roles[question.role]) },
+            observer: { event in events.update { $0.append(event) } })
+        try proxy.configure(settings)
+        proxy.listen(on: try Listener.open(settings))
         let fixture = ProxyFixture(proxy: proxy, servers: servers, events: events, deadline: deadline)
         do {
             try await body(fixture)
         } catch {
-            await proxy.stop()
+            await fixture.stopProxy()
             throw error
         }
-        await proxy.stop()
+        await fixture.stopProxy()
         for server in servers { try await server.stop() }
+    }
+
+    /// Off the cooperative threads, because it blocks until the clients have closed.
+    func stopProxy() async {
+        guard !proxy.listeners.isEmpty else { return }
+        await withCheckedContinuation { continuation in
+            DetachedThread.start {
+                proxy.stop()
+                continuation.resume()
+            }
+        }
     }
 
     static func name(_ number: Int) -> NodeName {
@@ -47,8 +61,8 @@ struct ProxyFixture: Sendable {
         return name
     }
 
-    var primaryPort: Int? { proxy.ports[.primary] }
-    var replicaPort: Int? { proxy.ports[.replica] }
+    var primaryPort: Int? { proxy.listeners.first { $0.portType == .primary }?.endpoint.port }
+    var replicaPort: Int? { proxy.listeners.first { $0.portType == .replica }?.endpoint.port }
 
     /// node1 is the primary, the others are replicas.
     func table(_ epoch: UInt64 = 1, primary: Int? = 1, replicas: [Int]? = nil) -> RoutingTable {
@@ -84,7 +98,7 @@ struct ProxyFixture: Sendable {
         var most = 0
         for _ in 0..<30 {
             try await loop.scheduleTask(in: .milliseconds(10)) {}.futureResult.get()
-            most = max(most, try await proxy.largestBuffer())
+            most = max(most, proxy.largestBuffer())
         }
         return most
     }

@@ -79,6 +79,7 @@ struct MetricRow: Sendable {
         // PX10
         MetricRow(
             ["proxy_sessions_cut_total"], .counter, ["reason": ["epoch", "fence", "deadline", "drain", "stop", "server_lost"]]),
+        MetricRow(["proxy_sessions_moved_total"], .counter, ["result": ["moved", "ended"]]),
         MetricRow(["proxy_hold_seconds"], .histogram),
         MetricRow(["proxy_epoch"], .gauge),
     ]

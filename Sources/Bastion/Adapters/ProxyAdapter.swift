@@ -1,0 +1,141 @@
+import AccessRules
+import ClusterModel
+import ConfigFiles
+import FoundationEssentials
+import Glibc
+import Guard
+import NodeCore
+import Operations
+import ProxyServer
+import Secrecy
+import Synchronization
+
+/// Connects the proxy processes to the rest of the daemon: configuration, access rules, the core, the log and the metrics.
+final class ProxyAdapter: Sendable {
+    let supervisor: ProxySupervisor
+    private let live: LiveSettings
+    private let access: AccessDirectory
+    private let submit: @Sendable (NodeInput) -> Void
+    /// What the proxy was last told to show, so that it reads its certificates again only for a reason.
+    private let identity: Mutex<TLSContext.Identity?> = Mutex(nil)
+
+    init(
+        live: LiveSettings, program: String, access: AccessDirectory, metrics: NodeMetrics, submit: @escaping @Sendable (NodeInput) -> Void,
+        log: @escaping @Sendable (NodeEvent) -> Void
+    ) {
+        (self.live, self.access, self.submit) = (live, access, submit)
+        let node: NodeConfiguration.Node = live.configuration.node
+        let services: ProxySupervisor.Services = ProxySupervisor.Services(
+            spawn: { socketPath in
+                let arguments: [String] = ProxyEntry.arguments(
+                    runDirectory: node.runDirectory, stateDirectory: node.stateDirectory, socketPath: socketPath)
+                let environment: [String] = ProcessInfo.processInfo.environment.map { "\($0)=\($1)" }
+                _ = SpawnRequest(
+                    program: program, arguments: arguments, environment: environment, directory: "/",
+                    logFile: node.stateDirectory + "/proxy.log"
+                ).detach()
+            },
+            lookUpRole: { await ProxyAdapter.lookUp($0, in: access, localNode: node.name) },
+            onEvent: { event, count in
+                metrics.note(event, count: count)
+                switch event {
+                case .refused(let refusal): access.note(refusal, count: count)
+                case .reached(let stage):
+                    submit(.proxyReported(ProxyReport(stage: stage, movesSessions: live.configuration.proxy.movesSessions)))
+                case .notMoved(let reason):
+                    log(NodeEvent(.warning, "proxy.sessions_not_moved", "sessions could not move: \(reason)", ["sessions": "\(count)"]))
+                case .certificateUnusable(let reason):
+                    log(NodeEvent(.error, "proxy.certificate_unusable", "the proxy could not read its certificate", ["detail": reason]))
+                case .accepted, .closed, .joined, .parted, .routingFailed, .cut, .held, .holdEnded, .moved: break
+                }
+            },
+            onProblem: { log(NodeEvent(.error, "proxy.failed", $0.message, ["detail": $0.detail ?? ""])) })
+        supervisor = ProxySupervisor(
+            settings: live.configuration.proxySettings(serverIdentity: nil), runDirectory: node.runDirectory, build: ProxyAdapter.build,
+            services: services)
+    }
+
+    func start() throws(BastionError) {
+        try live.configuration.checkProxyCertificate()
+        configure()
+        access.onChange { [self] servers in
+            if identity.withLock({ $0 }) != settings.tlsFiles?.identity { configure() }
+            supervisor.setAccess(servers)
+        }
+        try supervisor.start()
+    }
+
+    /// After a reload, and after the node's certificate has changed.
+    func configure() {
+        let settings: ProxySettings = settings
+        identity.withLock { $0 = settings.tlsFiles?.identity }
+        supervisor.configure(settings)
+        submit(.proxyReported(ProxyReport(stage: nil, movesSessions: settings.movesSessions)))
+    }
+
+    /// Clients that verified the server's own certificate before TLS ended at the proxy keep seeing it.
+    private var settings: ProxySettings {
+        let server: TLSContext.Identity? = access.localCertificate.map { TLSContext.Identity(certificate: $0.certificate, key: $0.key) }
+        return live.configuration.proxySettings(serverIdentity: server.flatMap { ProxyAdapter.problem(of: $0) == nil ? $0 : nil })
+    }
+
+    static func problem(of identity: TLSContext.Identity) -> String? {
+        do throws(TLSError) { _ = try TLSContext.server(identity) } catch { return error.description }
+        return nil
+    }
+
+    func sessions() async -> [ProxySessions] {
+        await supervisor.activity().sessions.map {
+            ProxySessions(backend: $0.backend.node, portType: $0.portType.rawValue, active: $0.count)
+        }
+    }
+
+    /// The server's node may be restarting its daemon, so it is asked again for a while.
+    private static func lookUp(_ question: RoleQuestion, in access: AccessDirectory, localNode: NodeName) async -> RoleCredentials? {
+        let deadline: ContinuousClock.Instant = .now + .seconds(7)
+        while ContinuousClock.now < deadline {
+            if let credentials = await access.credentials(of: question.role, on: question.server) { return credentials }
+            if question.acceptsReplica, let own = await access.credentials(of: question.role, on: localNode), own.secret != nil {
+                return own
+            }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { break }
+        }
+        return nil
+    }
+
+    /// The unit copies the program when the daemon stops, which keeps its size and time but not its inode.
+    private static var build: String {
+        var status: stat = stat()
+        stat("/proc/self/exe", &status)
+        return "\(BuildInformation.version) \(status.st_size) \(status.st_mtim.tv_sec)"
+    }
+}
+
+extension NodeConfiguration {
+    /// - Parameter serverIdentity: The operator's certificate of this node's PostgreSQL, if it has one.
+    func proxySettings(serverIdentity: TLSContext.Identity?) -> ProxySettings {
+        var settings: ProxySettings = ProxySettings(
+            bindHosts: proxyHosts, primaryPort: proxy.primaryPort.number, replicaPort: proxy.replicaPort.number)
+        settings.localNode = node.name
+        settings.threads = proxy.threads ?? ProxyCapacity.threads
+        settings.maxSessions = proxy.maxSessions ?? ProxyCapacity.sessions
+        (settings.connectTimeout, settings.drainTimeout) = (proxy.connectTimeout, proxy.drainTimeout)
+        (settings.switchoverDrainTimeout, settings.movesSessions) = (proxy.switchoverDrainTimeout, proxy.movesSessions)
+        (settings.tlsMode, settings.loadBalancers) = (proxy.tlsMode, proxy.loadBalancers)
+        let generated: TLSContext.Identity = TLSContext.Identity(certificate: ownCertificates.certificate, key: ownCertificates.key)
+        settings.tlsFiles = .init(identity: proxyIdentity ?? serverIdentity ?? generated, clusterAuthorities: ownCertificates.authorities)
+        return settings
+    }
+
+    private var proxyIdentity: TLSContext.Identity? {
+        guard let certificate = proxy.certificateFile, let key = proxy.keyFile else { return nil }
+        return TLSContext.Identity(certificate: certificate, key: key)
+    }
+
+    func checkProxyCertificate() throws(BastionError) {
+        guard let problem = proxyIdentity.flatMap(ProxyAdapter.problem) else { return }
+        throw BastionError(
+            .invalidConfiguration, "cannot use proxy.tls_cert and proxy.tls_key", detail: problem,
+            hint: "give a PEM certificate and its unencrypted key, both readable by the service user")
+    }
+}

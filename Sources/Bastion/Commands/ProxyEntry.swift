@@ -1,0 +1,22 @@
+import CLinux
+import ClusterModel
+import ProxyServer
+
+/// `pgbastion proxy`, which the daemon starts.
+package enum ProxyEntry {
+    /// What identifies a node's proxy processes in a process list.
+    static func arguments(runDirectory: String) -> [String] { ["proxy", "--run-dir", runDirectory] }
+
+    static func arguments(runDirectory: String, stateDirectory: String, socketPath: String) -> [String] {
+        arguments(runDirectory: runDirectory) + ["--state-dir", stateDirectory, "--socket", socketPath]
+    }
+
+    /// - Parameter arguments: Those behind `proxy`.
+    package static func run(_ arguments: [String]) throws(BastionError) {
+        guard arguments.count == 6, arguments[0] == "--run-dir", arguments[2] == "--state-dir", arguments[4] == "--socket" else {
+            throw BastionError(.usage, "the proxy is started by the daemon", hint: "run `pgbastion serve`")
+        }
+        CrashReports(arguments[3]).begin("proxy")
+        try ProxyProcess(socketPath: arguments[5]).run()
+    }
+}

@@ -1,0 +1,138 @@
+import AccessRules
+import ClusterModel
+import NIOCore
+
+/// How the proxy can log in again for a session that it moves.
+enum SavedLogin {
+    /// The server asked for nothing, or for something that the proxy does not keep.
+    case none
+    case scram(Scram.Keys)
+    case md5
+}
+
+/// Takes a client from the server's first answer to ReadyForQuery, and makes it pass the method of its own `pg_hba.conf` rule, whatever
+/// the server asks of the proxy's address (PX11).
+final class Login {
+    struct Request {
+        var startup: StartupMessage
+        var node: NodeName
+        /// nil: the proxy does not enforce the rules.
+        var rule: AccessRule?
+        var serverRule: AccessRule?
+        /// Learn the SCRAM keys even without TLS, so that the session can move.
+        var keepsKeys: Bool
+        /// Whether the other end of the TLS connection is the server; asked only if SCRAM does not prove that.
+        var isServerTrusted: () -> Bool
+    }
+
+    struct Result {
+        /// The body of BackendKeyData: the process ID and the secret of cancel requests.
+        var cancelKey: [UInt8] = []
+        var saved: SavedLogin = .none
+    }
+
+    let conversation: Conversation
+    private let request: Request
+    private let passwords: PasswordExchange
+    private let bridgesScram: Bool
+    private let onAuthenticated: () -> Void
+    private let onReady: (Result) -> Void
+    private var result: Result = Result()
+    /// The server has asked for something that satisfies the client's rule.
+    private var wasChallenged: Bool = false
+    private var isServerProven: Bool = false
+
+    init(
+        request: Request, client: Connection, conversation: Conversation, roles: RoleDirectory, loop: ProxyLoop,
+        onAuthenticated: @escaping () -> Void, onReady: @escaping (Result) -> Void
+    ) {
+        self.request = request
+        self.conversation = conversation
+        self.onAuthenticated = onAuthenticated
+        self.onReady = onReady
+        bridgesScram = client.tls != nil || request.keepsKeys
+        passwords = PasswordExchange(
+            user: request.startup.user, node: request.node, client: client, conversation: conversation, roles: roles, loop: loop)
+        awaitRequest()
+    }
+
+    private var method: LoginMethod { request.rule.map(LoginMethod.init) ?? .trust }
+
+    private func awaitRequest() {
+        conversation.awaitServer { message in
+            if message.kind == Message.Backend.error { return self.conversation.fail(.serverError(message)) }
+            guard let code = message.authenticationCode else {
+                // NegotiateProtocolVersion and notices may come first.
+                guard message.kind != Message.Backend.ready else { return self.conversation.fail(.serverLost) }
+                self.conversation.tellClient(message)
+                return self.awaitRequest()
+            }
+            if code == Message.Authentication.ok { self.serverAccepted(message) } else { self.serverAsked(message, code: code) }
+        }
+    }
+
+    private func serverAsked(_ message: Message, code: Int32) {
+        let isScram: Bool = code == Message.Authentication.sasl && Scram.isOffered(in: message)
+        if !wasChallenged, let refusal = refusal(ofChallenge: code, isScram: isScram) { return conversation.fail(.refused(refusal)) }
+        wasChallenged = true
+        if isScram, bridgesScram {
+            return passwords.bridgeScram { keys in
+                (self.result.saved, self.isServerProven) = (.scram(keys), true)
+                self.awaitRequest()
+            }
+        }
+        guard verifyServer() else { return }
+        if code == Message.Authentication.md5 { result.saved = .md5 }
+        conversation.tellClient(message)
+        conversation.awaitClient { self.conversation.tellServer($0) }
+        awaitRequest()
+    }
+
+    /// - Returns: nil if passing the server's challenge satisfies the client's rule.
+    private func refusal(ofChallenge code: Int32, isScram: Bool) -> ProxyRefusal? {
+        guard let rule = request.rule, method != .trust else { return nil }
+        if isScram { return method.checksRolePassword ? nil : .unsupportedMethod(rule.method) }
+        guard code == Message.Authentication.md5 else {
+            let isSameRule: Bool = request.serverRule?.method == rule.method && request.serverRule?.options == rule.options
+            return isSameRule ? nil : .unsupportedMethod(rule.method)
+        }
+        // The role has an MD5 hash, with which a rule for SCRAM admits nobody.
+        if method == .scram { return .wrongPassword(user: request.startup.user) }
+        return method.checksRolePassword ? nil : .unsupportedMethod(rule.method)
+    }
+
+    private func verifyServer() -> Bool {
+        isServerProven = isServerProven || request.isServerTrusted()
+        let problem: String = "the cluster's CA has not signed its certificate"
+        if !isServerProven { conversation.fail(.refused(.insecureServer(request.node.rawValue, problem: problem))) }
+        return isServerProven
+    }
+
+    private func serverAccepted(_ message: Message) {
+        conversation.awaitClient(nil)
+        guard verifyServer() else { return }
+        let proceed: () -> Void = {
+            self.conversation.tellClient(message)
+            self.onAuthenticated()
+            self.awaitReady()
+        }
+        guard !wasChallenged, let rule = request.rule, method != .trust else { return proceed() }
+        guard method.checksRolePassword else { return conversation.fail(.refused(.unsupportedMethod(rule.method))) }
+        // The server trusts the proxy's address. What it has sent since stays in the inbox until the client has passed.
+        passwords.authenticate(allowsMD5: method != .scram) { saved in
+            self.result.saved = saved
+            proceed()
+        }
+    }
+
+    private func awaitReady() {
+        conversation.awaitServer { message in
+            if message.kind == Message.Backend.error { return self.conversation.fail(.serverError(message)) }
+            if message.kind == Message.Backend.keyData { self.result.cancelKey = message.bytes }
+            self.conversation.tellClient(message)
+            guard message.kind == Message.Backend.ready else { return self.awaitReady() }
+            self.conversation.end()
+            self.onReady(self.result)
+        }
+    }
+}

@@ -1,0 +1,28 @@
+import Secrecy
+import Synchronization
+
+/// The proxy's TLS contexts, made anew whenever the certificate files change (PX13).
+final class ProxyTLS: Sendable {
+    let towardsClients: TLSContext
+    /// It accepts any certificate: SCRAM with channel binding authenticates the server, and `isSignedByCluster` does where that is not used.
+    let towardsServers: TLSContext
+    private let authorities: [String]
+    /// Channel bindings of the certificates that have been verified.
+    private let verified: Mutex<Set<[UInt8]>> = Mutex([])
+
+    init(files: ProxySettings.TLSFiles) throws(TLSError) {
+        towardsClients = try .postgresServer(files.identity)
+        towardsServers = try .client(trust: .everybody)
+        authorities = try Certificate.read(files.clusterAuthorities).map(\.pem)
+    }
+
+    func isSignedByCluster(_ session: TLSSession) -> Bool {
+        guard let binding = session.channelBinding else { return false }
+        if verified.withLock({ $0.contains(binding) }) { return true }
+        guard let certificate = session.peerCertificate, CertificateAuthority.hasSigned(certificate.pem, any: authorities) else {
+            return false
+        }
+        verified.withLock { _ = $0.insert(binding) }
+        return true
+    }
+}

@@ -1,0 +1,135 @@
+import ClusterModel
+
+/// Moves one session across switchovers (PX15, decision 0053).
+///
+/// The session is read twice, each time while it is idle. The first reading, before clients are paused, prepares a successor on the
+/// target. The second, when the session is paused, parks it: from then on it no longer needs its server.
+final class SessionMove {
+    /// Limit: one row of a session's state, such as the text of a prepared statement.
+    private static let rowLimit: Int = 16 << 20
+    /// Limit: how long a parked session waits for a primary after it has lost its server.
+    private static let parkTimeout: Duration = .seconds(60)
+
+    let statements: StatementWatcher = StatementWatcher()
+    /// Set while the proxy reads the session's state; the client waits meanwhile.
+    private(set) var reading: Conversation?
+    private(set) var isParked: Bool = false
+    /// Why the last reading has found that the session cannot move.
+    private(set) var obstacle: String?
+
+    private unowned let session: Session
+    private let identity: Successor.Identity
+    private var snapshot: SessionSnapshot = SessionSnapshot()
+    /// The switchovers for which the two readings have been made.
+    private var preparedFor: String?
+    private var pausedFor: String?
+    private var successor: Successor?
+    /// The successor was begun after its server had become the primary, so there is no further attempt.
+    private var isLastAttempt: Bool = false
+    private var parkTimer: LoopTimer?
+
+    /// - Parameter switchover: One that is running now; a session that begins during it is not prepared.
+    init(session: Session, identity: Successor.Identity, switchover: String?) {
+        self.session = session
+        self.identity = identity
+        preparedFor = switchover
+    }
+
+    func isPrepared(for switchover: String) -> Bool { preparedFor == switchover && reading == nil && successor?.state != .working }
+
+    /// Reads the session if that is due. It must be idle.
+    ///
+    /// - Returns: Whether a reading has begun.
+    func readIfDue(for switchover: RoutingTable.Switchover, isPaused: Bool, server: Connection) -> Bool {
+        guard (isPaused ? pausedFor : preparedFor) != switchover.id else { return false }
+        // Only the first reading looks through the database's functions, unless there was none.
+        let scansFunctions: Bool = successor == nil
+        preparedFor = switchover.id
+        if isPaused { pausedFor = switchover.id }
+        let conversation: Conversation = Conversation(server: server) { [unowned self] failure in
+            reading = nil
+            session.conversationFailed(failure)
+        }
+        reading = conversation
+        (server.sink, server.isThrottled, server.inboxLimit) = (nil, false, Self.rowLimit)
+        read(in: conversation, scansFunctions: scansFunctions) { [unowned self] snapshot in
+            conversation.end()
+            reading = nil
+            server.inboxLimit = ProxyLoop.readSize
+            note(snapshot, target: switchover.target, isPaused: isPaused)
+            session.readingFinished()
+        }
+        return true
+    }
+
+    private func read(in conversation: Conversation, scansFunctions: Bool, then: @escaping (SessionSnapshot) -> Void) {
+        let client: Connection = session.client
+        let statements: StatementWatcher = statements
+        var snapshot: SessionSnapshot = SessionSnapshot()
+        let rows: (@escaping ([[UInt8]?]?) -> Void) -> (Message) -> Void = { take in
+            { message in
+                if message.kind == Message.Backend.dataRow { take(message.columns) }
+                // These are the client's, although they arrive now.
+                if message.kind == Message.Backend.notification || message.kind == Message.Backend.parameterStatus {
+                    client.write(.init(messages: [message]))
+                }
+            }
+        }
+        let functions: [Message] = scansFunctions ? ExtendedQuery.query(SessionSnapshot.functionQuery) : []
+        conversation.request(functions, each: rows { statements.scanner.scan($0?.first.flatMap { $0 } ?? []) }) { functionError in
+            let names: String = statements.scanner.names.sorted().joined(separator: ",")
+            let query: [Message] = ExtendedQuery.query(SessionSnapshot.stateQuery, parameters: [names])
+            conversation.request(query, each: rows { snapshot.add(row: $0) }) { error in
+                let failure: String? = (functionError ?? error).map { "its state could not be read (SQLSTATE \($0))" }
+                then((statements.scanner.obstacle ?? failure).map { SessionSnapshot(obstacle: $0) } ?? snapshot)
+            }
+        }
+    }
+
+    private func note(_ snapshot: SessionSnapshot, target: RoutingTable.Backend, isPaused: Bool) {
+        self.snapshot = snapshot
+        obstacle = snapshot.obstacle
+        guard obstacle == nil else { return dropSuccessor() }
+        isParked = isPaused
+        if successor == nil { beginSuccessor(on: target, isLastAttempt: false) }
+        successor?.take(snapshot, unnamedStatement: isPaused ? statements.unnamedStatement : nil)
+    }
+
+    /// Takes a parked session towards `primary`, and hands it over once the successor there is ready.
+    func advance(to primary: RoutingTable.Backend) {
+        guard let successor, successor.backend == primary else { return beginSuccessor(on: primary, isLastAttempt: true) }
+        switch successor.state {
+        case .working: break
+        case .failed(let reason): if isLastAttempt { session.moveFailed(reason) } else { beginSuccessor(on: primary, isLastAttempt: true) }
+        case .ready: session.move(to: successor)
+        }
+    }
+
+    private func beginSuccessor(on backend: RoutingTable.Backend, isLastAttempt: Bool) {
+        dropSuccessor()
+        self.isLastAttempt = isLastAttempt
+        successor = Successor(backend: backend, identity: identity, snapshot: snapshot, host: session.host) { [weak session] in
+            session?.judgeRelay()
+        }
+        if isParked { successor?.take(snapshot, unnamedStatement: statements.unnamedStatement) }
+    }
+
+    func serverWasLeft() {
+        parkTimer = session.host.loop.schedule(after: Self.parkTimeout) { [weak session] in
+            session?.moveFailed("no primary was ready within \(Self.parkTimeout.components.seconds) s")
+        }
+    }
+
+    /// The switchover is over for this session, whichever way.
+    func reset() {
+        reading?.end()
+        parkTimer?.cancel()
+        dropSuccessor()
+        (reading, isParked, obstacle, snapshot, pausedFor) = (nil, false, nil, SessionSnapshot(), nil)
+    }
+
+    private func dropSuccessor() {
+        successor?.close()
+        successor = nil
+    }
+}

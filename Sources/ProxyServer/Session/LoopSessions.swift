@@ -1,0 +1,130 @@
+import AccessRules
+import ClusterModel
+import Glibc
+import Synchronization
+
+/// What all sessions of one proxy have in common.
+struct SessionSurroundings: Sendable {
+    let board: RouteBoard
+    let roles: RoleDirectory
+    let resolver: Resolver
+    /// PX9: whether this node's primary may still be heard.
+    let deadline: @Sendable () -> Bool
+    let observer: @Sendable (ProxyEvent) -> Void
+}
+
+/// The sessions of one event loop.
+///
+/// Safety: except for `load`, everything is used on `loop` only.
+final class LoopSessions: @unchecked Sendable {
+    /// How often the sessions are looked at while a switchover waits for them.
+    private static let switchoverInterval: Duration = .milliseconds(2)
+
+    let loop: ProxyLoop = ProxyLoop()
+    let surroundings: SessionSurroundings
+    let board: RouteBoard
+    let logins: LoginQueue
+    /// Clients that have been given to this loop and are not closed.
+    let load: Atomic<Int> = Atomic(0)
+    var acceptors: [Acceptor] = []
+
+    private var sessions: [ObjectIdentifier: Session] = [:]
+    private var liveness: LoopTimer?
+    private var switchoverTimer: LoopTimer?
+    private var onEmptied: (() -> Void)?
+
+    init(surroundings: SessionSurroundings) {
+        self.surroundings = surroundings
+        board = surroundings.board
+        logins = LoginQueue(loop: loop)
+    }
+
+    func note(_ event: ProxyEvent) {
+        board.note(event)
+        surroundings.observer(event)
+    }
+
+    /// Takes a client that has just been accepted; a stopped proxy closes it.
+    func add(descriptor: Int32, peer: Endpoint, port: PortType) {
+        let session = Session(client: Connection(descriptor: descriptor, loop: loop), peer: peer, port: port, host: self)
+        sessions[ObjectIdentifier(session)] = session
+        session.start()
+        if onEmptied == nil { watch() } else { session.close() }
+    }
+
+    func remove(_ session: Session) {
+        guard sessions.removeValue(forKey: ObjectIdentifier(session)) != nil else { return }
+        // Callers further up the stack still use it.
+        loop.later { withExtendedLifetime(session) {} }
+        load.subtract(1, ordering: .relaxed)
+        note(.closed(session.port))
+        if sessions.isEmpty { onEmptied?() }
+    }
+
+    func tableChanged() {
+        for session in sessions.values { session.tableChanged() }
+        watchSwitchover()
+    }
+
+    /// PX14: tells the board as soon as no session of this loop delays the switchover's present stage.
+    private func watchSwitchover() {
+        switchoverTimer?.cancel()
+        guard let stage = board.switchoverStage else { return }
+        if sessions.values.contains(where: { $0.delays(switchover: stage.id, isHolding: stage.isDrained) }) {
+            switchoverTimer = loop.schedule(after: Self.switchoverInterval, watchSwitchover)
+        } else if board.noteReached(stage, by: ObjectIdentifier(self)) {
+            note(.reached(stage))
+        }
+    }
+
+    /// The end of a drain's patience.
+    func cutDrained(_ node: NodeName) {
+        for session in sessions.values where session.target?.backend.node == node {
+            session.cut(.drain, .draining("server \"\(node)\" is drained and the time to end sessions is over"))
+        }
+    }
+
+    func closeListeners() {
+        for acceptor in exchange(&acceptors, with: []) { acceptor.close() }
+    }
+
+    /// Ends every session, and calls `then` once when the last socket is closed.
+    func stop(then: @escaping () -> Void) {
+        liveness?.cancel()
+        onEmptied = {
+            self.onEmptied = {}
+            then()
+        }
+        if sessions.isEmpty { onEmptied?() }
+        for session in sessions.values { session.stop() }
+    }
+
+    /// The most bytes that wait in one direction of one session.
+    func largestBuffer() -> Int { sessions.values.map { max($0.client.bufferedBytes, $0.server?.bufferedBytes ?? 0) }.max() ?? 0 }
+
+    func clients() -> [ProxiedClient] {
+        sessions.values.compactMap { session in
+            guard session.phase == .relaying, let target = session.target else { return nil }
+            let key: [UInt8] = session.cancelKeys.current
+            return ProxiedClient(
+                backend: target.backend.node, portType: session.port.rawValue,
+                pid: key.count < 4 ? nil : key.prefix(4).reduce(0) { $0 << 8 | Int($1) },
+                proxyPort: session.server.flatMap { Endpoint(boundTo: $0.descriptor)?.port }, clientAddress: "\(session.address)",
+                clientPort: session.handshake.address.port, user: session.startup?.user, database: session.startup?.database,
+                tls: session.client.tls != nil || session.relay.isOpaque)
+        }
+    }
+
+    // MARK: dead servers
+
+    /// Looks for servers that no longer acknowledge, a third of the limit apart, while there are sessions.
+    private func watch() {
+        guard liveness == nil, onEmptied == nil, !sessions.isEmpty else { return }
+        let limit: Duration = board.policy.settings.deadServerAfter
+        liveness = loop.schedule(after: limit / 3) {
+            self.liveness = nil
+            for session in self.sessions.values { session.checkServer(deadAfter: limit) }
+            self.watch()
+        }
+    }
+}

@@ -1,0 +1,104 @@
+import Glibc
+import NIOCore
+import Secrecy
+
+/// Connects to a server, sends the first packet, and waits for the first answer. Until then the client has heard nothing of this
+/// server, so another one can take its place.
+final class ServerDialer {
+    enum Outcome {
+        /// The answer is in the connection's inbox. The receiver owns the connection.
+        case answered(Connection)
+        case unreachable
+        /// PX8: the address is a port of this proxy.
+        case ownPort
+        case withoutTLS
+    }
+
+    private let firstPacket: ByteBuffer
+    private let host: LoopSessions
+    private let usesTLS: Bool
+    private var untried: ArraySlice<Endpoint>
+    private var completion: ((Outcome) -> Void)?
+    private var connection: Connection?
+    private var timer: LoopTimer?
+    private var hasSentPacket: Bool = false
+
+    /// - Parameter completion: Called once and later, unless the dialer is canceled.
+    init(endpoints: [Endpoint], firstPacket: ByteBuffer, usesTLS: Bool, host: LoopSessions, completion: @escaping (Outcome) -> Void) {
+        untried = endpoints[...]
+        self.firstPacket = firstPacket
+        self.usesTLS = usesTLS
+        self.host = host
+        self.completion = completion
+        host.loop.later(tryNext)
+    }
+
+    func cancel() {
+        completion = nil
+        closeConnection()
+    }
+
+    private func closeConnection() {
+        timer?.cancel()
+        connection?.close()
+        connection = nil
+    }
+
+    private func finish(_ outcome: Outcome) {
+        let report: ((Outcome) -> Void)? = completion
+        cancel()
+        report?(outcome)
+    }
+
+    private func tryNext() {
+        closeConnection()
+        guard completion != nil, let endpoint = untried.popFirst() else { return finish(.unreachable) }
+        guard !host.board.isOwnPort(endpoint) else { return finish(.ownPort) }
+        guard let connection = Connection(to: endpoint, loop: host.loop) else { return tryNext() }
+        self.connection = connection
+        connection.onEvent = handle
+        hasSentPacket = !usesTLS
+        connection.write(usesTLS ? StartupPacket.encode(code: StartupPacket.sslCode) : firstPacket)
+        // The kernel takes no bytes before the connection is established.
+        if connection.hasBacklog { timer = host.loop.schedule(after: host.board.policy.settings.connectTimeout, tryNext) }
+    }
+
+    private func handle(_ event: Connection.Event) {
+        guard let connection else { return }
+        switch event {
+        case .drained: timer?.cancel()
+        case .inputEnded, .outputFailed: tryNext()
+        case .input where hasSentPacket:
+            self.connection = nil
+            connection.onEvent = nil
+            finish(.answered(connection))
+        case .input where connection.tls == nil: beginTLS(connection)
+        case .input:
+            hasSentPacket = true
+            connection.write(firstPacket)
+        }
+    }
+
+    private func beginTLS(_ connection: Connection) {
+        // Safety: bytes behind the answer would not be encrypted (CVE-2021-23222).
+        let answer: ByteBuffer = connection.consume()
+        guard answer == ByteBuffer(string: "S"), let context = host.board.policy.tls?.towardsServers else {
+            return finish(answer == ByteBuffer(string: "N") ? .withoutTLS : .unreachable)
+        }
+        do throws(TLSError) { connection.startTLS(try TLSSession(context, host: nil, address: nil)) } catch { finish(.unreachable) }
+    }
+}
+
+extension Connection {
+    /// Begins to connect; what is written meanwhile waits in the backlog. nil if that has failed already.
+    convenience init?(to endpoint: Endpoint, loop: ProxyLoop) {
+        let descriptor: Int32 = endpoint.makeSocket()
+        guard descriptor >= 0 else { return nil }
+        SocketOptions.disableNagle(descriptor)
+        guard endpoint.withSocketAddress({ connect(descriptor, $0, $1) == 0 || errno == EINPROGRESS }) else {
+            Glibc.close(descriptor)
+            return nil
+        }
+        self.init(descriptor: descriptor, loop: loop)
+    }
+}

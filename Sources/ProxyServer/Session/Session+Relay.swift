@@ -1,0 +1,149 @@
+import ClusterModel
+import NIOCore
+
+/// Passing bytes both ways with back-pressure: a side is read only while the other takes what was read (PX7).
+extension Session {
+    func join(_ server: Connection, target: RouteBoard.Target) {
+        (self.server, self.target, hasKeepalive) = (server, target, false)
+        server.onEvent = handleServer
+        host.note(.joined(port, backend: target.backend.node))
+    }
+
+    private func handleServer(_ event: Connection.Event) {
+        if phase == .login { return advanceLogin() }
+        if let reading = move?.reading { return reading.advance() }
+        // Whatever the server of a parked session says is its shutdown.
+        if move?.isParked == true { return leaveParkedServer() }
+        switch event {
+        case .drained: client.isThrottled = false
+        case .inputEnded: serverClosedInput()
+        // The server's last words may still be read.
+        case .input, .outputFailed: break
+        }
+    }
+
+    /// Begins or resumes: first what has collected in the inboxes is passed on.
+    func beginRelay() {
+        guard let server else { return }
+        phase = .relaying
+        server.sink = serverRead
+        if server.inbox.readableBytes > 0 { server.consume().withUnsafeReadableBytes(serverRead) }
+        if server.hasInputEnded { return serverClosedInput() }
+        judgeRelay()
+    }
+
+    // MARK: client to server
+
+    private func clientRead(_ bytes: UnsafeRawBufferPointer) {
+        // A statement that comes after a new table goes nowhere that the table forbids, also when this turn of the loop began before.
+        if revision != board.revision {
+            client.sink = nil
+            client.collect(bytes)
+            return judgeRelay()
+        }
+        guard let server else { return }
+        relay.noteClientBytes(bytes, statements: move?.statements)
+        server.write(bytes)
+        if server.hasBacklog { client.isThrottled = true }
+    }
+
+    private func passClient() {
+        guard client.sink == nil else { return }
+        client.sink = clientRead
+        if client.inbox.readableBytes > 0 { client.consume().withUnsafeReadableBytes(clientRead) }
+    }
+
+    // MARK: server to client
+
+    private func serverRead(_ bytes: UnsafeRawBufferPointer) {
+        guard mayHearServer() else { return }
+        relay.noteServerBytes(bytes)
+        client.write(bytes)
+        if client.hasBacklog { server?.isThrottled = true }
+        if actsWhenIdle, relay.isIdle { judgeRelay() }
+    }
+
+    /// PX9: what a frozen machine still holds after its lease is never heard.
+    ///
+    /// Limit: bytes read before the deadline may leave after it when the client reads slowly.
+    func mayHearServer() -> Bool {
+        guard isOwnPrimary, !host.surroundings.deadline() else { return true }
+        cut(.deadline, .roleChange("the lease of this primary has ended"), mayExplain: phase == .login)
+        return false
+    }
+
+    // MARK: a new table, drain
+
+    /// PX1, PX3: cut, pause, move or go on, as the table in force says.
+    func judgeRelay() {
+        guard phase == .login || phase == .relaying, let target else { return }
+        let verdict: RouteBoard.Verdict = board.verdict(target)
+        (revision, isOwnPrimary) = (verdict.revision, verdict.isOwnPrimary)
+        actsWhenIdle = verdict.isDrained || verdict.fate == .waits || (move != nil && verdict.switchover != nil)
+        if let move, move.isParked { return judgeParked(move, verdict: verdict) }
+        if case .goes(let reason, let why) = verdict.fate { return cut(reason, .roleChange(why)) }
+        guard phase == .relaying, move?.reading == nil, let server else { return }
+        if verdict.isDrained, relay.isIdle { return cut(.drain, .draining("server \"\(target.backend.node)\" is drained")) }
+        // Only idle sessions wait: one inside a transaction must be able to end it.
+        isPaused = verdict.fate == .waits && relay.isIdle
+        if let switchover = verdict.switchover {
+            if relay.isIdle, move?.readIfDue(for: switchover, isPaused: isPaused, server: server) == true { return client.sink = nil }
+        } else {
+            move?.reset()
+        }
+        if isPaused { client.sink = nil } else { passClient() }
+    }
+
+    /// Whether the switchover still has a reason to wait for this session (PX14).
+    func delays(switchover: String, isHolding: Bool) -> Bool {
+        // Nobody can tell when a stream of replication or an opaque session is between transactions.
+        guard target?.asPrimary == true, startup?.replication == StartupMessage.Replication.none else { return false }
+        if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.reading != nil)) }
+        return phase == .relaying && move?.isPrepared(for: switchover) == false
+    }
+
+    // MARK: moving (PX15)
+
+    func readingFinished() {
+        guard move?.isParked == true else { return beginRelay() }
+        if server?.hasInputEnded == true || server?.inbox.readableBytes != 0 { leaveParkedServer() } else { judgeRelay() }
+    }
+
+    private func leaveParkedServer() {
+        closeServer()
+        move?.serverWasLeft()
+        judgeRelay()
+    }
+
+    private func judgeParked(_ move: SessionMove, verdict: RouteBoard.Verdict) {
+        if server != nil {
+            if case .goes = verdict.fate { return leaveParkedServer() }
+            guard verdict.fate == .stays else { return }
+            // The switchover was undone before the primary stopped.
+            move.reset()
+            return beginRelay()
+        }
+        if let primary = verdict.primary { move.advance(to: primary) }
+    }
+
+    func move(to successor: Successor) {
+        guard case .to(let next) = board.route(port, client: address, excluding: []) else { return }
+        guard next.backend == successor.backend, let server = successor.detach() else {
+            return board.release(next, port: port, client: address)
+        }
+        if let target { board.release(target, port: port, client: address) }
+        join(server, target: next)
+        cancelKeys.current = successor.cancelKey
+        board.setCurrentCancelKey(successor.cancelKey, for: cancelKeys.original)
+        host.note(.moved)
+        move?.reset()
+        // No lease is asked for the old server's sake.
+        isOwnPrimary = false
+        beginRelay()
+    }
+
+    func moveFailed(_ reason: String) {
+        host.note(.notMoved(reason: reason))
+        cut(.epoch, .notMoved(reason))
+    }
+}
