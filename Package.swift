@@ -89,7 +89,7 @@ let package = Package(
         .target(
             name: "PostgresControl",
             dependencies: [
-                "ClusterModel", "DataCore", "AccessRules", "CLibPQ", "CLinux",
+                "ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux",
                 .product(name: "Subprocess", package: "swift-subprocess"),
             ],
             swiftSettings: compact),

@@ -1,6 +1,7 @@
+import ClusterModel
+
 /// Hides the values of the two options of `pg_hba.conf` that are passwords, also in comments and in text that does not parse.
 package enum AuthRedaction {
-    package static let placeholder: String = "REDACTED"
     private static let names: [String] = ["ldapbindpasswd=", "radiussecrets=", "radiussecret="]
 
     package static func redacted(_ text: String) -> String {
@@ -14,15 +15,10 @@ package enum AuthRedaction {
             guard byte == UInt8(ascii: "="), names.contains(where: { result.suffix($0.utf8.count).elementsEqual($0.utf8) }) else {
                 continue
             }
-            result += (placeholder + (isInQuotes ? "\"" : "")).utf8
+            result += (Redactor.mark + (isInQuotes ? "\"" : "")).utf8
             dropValue(from: &rest, isInQuotes: &isInQuotes)
         }
         return String(decoding: result, as: UTF8.self)
-    }
-
-    /// Whether a password was hidden in one of these records, so that they cannot be applied.
-    package static func hasPlaceholder(_ file: AuthFile) -> Bool {
-        file.records.contains { $0.fields.joined().contains { token in names.contains { token.text == $0 + placeholder } } }
     }
 
     private static func dropValue(from rest: inout ArraySlice<UInt8>, isInQuotes: inout Bool) {

@@ -4,6 +4,18 @@ package enum ManagedBlock {
     package static let end: String = "# pgbastion: end"
     /// The lines between this one and `end` come from `ProxyRules`.
     package static let proxyHeading: String = "# pgbastion: for the proxies, which apply the rules below to the client's own address"
+    /// Followed by `AccessText.mark` of the cluster's rules that were last written below the block.
+    package static let markPrefix: String = "# pgbastion: rules version "
+
+    package static func mark(in text: String) -> String? {
+        lines(of: block(of: text)).first { $0.hasPrefix(markPrefix) }.map { String($0.dropFirst(markPrefix.count)) }
+    }
+
+    /// The block with its first and last line; empty if there is none.
+    package static func block(of text: String) -> String {
+        let lines: [String] = self.lines(of: text)
+        return range(in: lines).map { lines[$0].map { $0 + "\n" }.joined() } ?? ""
+    }
 
     /// The file without the block.
     package static func operatorText(of text: String) -> String {
@@ -15,6 +27,16 @@ package enum ManagedBlock {
     /// The block comes first, because the first matching rule counts.
     package static func text(block: [String], operatorText: String) -> String {
         (block.isEmpty ? "" : ([begin] + block + [end, ""]).joined(separator: "\n")) + operatorText
+    }
+
+    /// The end of the block, which depends on the operator's rules.
+    ///
+    /// - Parameter proxies: The members' addresses; none if the cluster does not enforce its rules.
+    package static func derivedLines(for rules: [AccessRule], replicationUser: String, rewindUser: String, proxies: [String]) -> [String] {
+        let proxied: [String] = ProxyRules.lines(for: rules, members: proxies)
+        // Safety: the service roles are decided first, so they never get a proxy's `trust`.
+        return ServiceRoleRules.lines(for: rules, replicationUser: replicationUser, rewindUser: rewindUser)
+            + (proxied.isEmpty ? [] : [proxyHeading] + proxied)
     }
 
     /// Who wrote which line; lines count from 1.

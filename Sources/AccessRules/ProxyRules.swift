@@ -2,14 +2,14 @@
 ///
 /// The proxy applies the client's own rule and method. From a member's address the server must therefore ask for the weakest method
 /// that any address is entitled to, for that transport, database and role.
-package struct ProxyRules {
+struct ProxyRules {
     private let member: RuleAddress
     /// The operator's host rules, without those that are meant for the server's own machine only.
     private let rules: [AccessRule]
 
     /// - Parameter members: IP addresses or host names; `samehost` stands for the server's own machine.
     /// - Returns: No lines for a member that the operator's rules serve as they are.
-    package static func lines(for rules: [AccessRule], members: [String]) -> [String] {
+    static func lines(for rules: [AccessRule], members: [String]) -> [String] {
         let own: [AccessRule] = rules.filter { $0.origin == .operator && $0.scope.kind != .local }
         return Set(members).sorted().flatMap { name -> [String] in
             let member: RuleAddress = name == "samehost" ? .local(keyword: name, networks: []) : RuleAddress(member: name)

@@ -16,7 +16,7 @@ package struct ServerAccess: Sendable, Hashable, Codable {
         self.rules = rules.filter { $0.scope.kind != .local }.map { rule in
             var rule: AccessRule = rule
             rule.options = rule.options.map { option in
-                AuthRedaction.redacted(option) == option ? option : option.prefix { $0 != "=" } + "=" + AuthRedaction.placeholder
+                AuthRedaction.redacted(option) == option ? option : option.prefix { $0 != "=" } + "=" + Redactor.mark
             }
             return rule
         }

@@ -2,8 +2,8 @@
 ///
 /// The operator's rules go on applying to these roles at the addresses that are meant for them: those of a rule that names one of the
 /// roles, or that allows the replication role physical replication, as for a standby cluster or a backup server.
-package enum ServiceRoleRules {
-    package static func lines(for rules: [AccessRule], replicationUser: String, rewindUser: String) -> [String] {
+enum ServiceRoleRules {
+    static func lines(for rules: [AccessRule], replicationUser: String, rewindUser: String) -> [String] {
         let own: [AccessRule] = rules.filter { $0.origin == .operator && $0.scope.kind != .local }
         let roles: [String] = [replicationUser, rewindUser]
         let meant: [RuleAddress] = own.filter { rule in

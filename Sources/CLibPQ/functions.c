@@ -28,6 +28,10 @@ TAKE(int, PQntuples, (const PGresult *res), res)
 TAKE(char *, PQresultErrorField, (const PGresult *res, int field), res, field)
 TAKE(ExecStatusType, PQresultStatus, (const PGresult *res), res)
 TAKE(int, PQsendQuery, (PGconn *conn, const char *query), conn, query)
+TAKE(int, PQsendQueryParams,
+     (PGconn *conn, const char *command, int count, const Oid *types, const char *const *values, const int *lengths, const int *formats,
+      int result_format),
+     conn, command, count, types, values, lengths, formats, result_format)
 TAKE(PGVerbosity, PQsetErrorVerbosity, (PGconn *conn, PGVerbosity verbosity), conn, verbosity)
 TAKE(PQnoticeProcessor, PQsetNoticeProcessor, (PGconn *conn, PQnoticeProcessor processor, void *argument), conn, processor, argument)
 TAKE(int, PQsetnonblocking, (PGconn *conn, int value), conn, value)

@@ -57,6 +57,10 @@ package enum ClusterRequest: Sendable, Codable, Hashable {
     case cancelPlan(id: String)
     /// Raises the feature level to that of the Raft leader's program.
     case finalizeUpgrade
+    /// nil: the cluster has no rules any more. The text was checked by the nodes before.
+    case setAccessRules(AccessText?, expectedVersion: UInt64?)
+    case enforceAccessRules(Bool)
+    case rotateSecrets(RotationStep)
 }
 
 package enum ReinitializeMethod: String, Sendable, Codable, Hashable, CaseIterable { case auto, rewind, basebackup }

@@ -23,6 +23,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case digestAt(index: UInt64)
     /// The steps of a clone from this node, or from the primary; nothing is changed.
     case planClone(from: NodeName?, keepOldSeconds: UInt64?)
+    case access(AccessQuestion)
+    case rotation(RotationQuestion)
 
     package var name: String {
         switch self {
@@ -38,6 +40,8 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .journal: "runbook.journal"
         case .digestAt: "raft.digest_at"
         case .planClone: "node.plan_clone"
+        case .access: "hba"
+        case .rotation: "secrets.rotate"
         }
     }
 }
@@ -59,6 +63,8 @@ package enum InspectionReply: Sendable, Codable, Hashable {
     /// Empty if the cluster has none.
     case journal(lines: [String])
     case steps([String])
+    case access(AccessAnswer)
+    case rotation(RotationStatus)
 }
 
 /// An entry of the Raft log as an operator may see it: what it does, never its values.

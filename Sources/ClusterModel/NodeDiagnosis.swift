@@ -23,6 +23,8 @@ package struct NodeDiagnosis: Sendable, Codable, Hashable {
     package var postgres: PostgresDiagnosis?
     /// Told by daemons only.
     package var raft: RaftDiagnosis?
+    /// Told by the daemons of data nodes, from version 1.1.0 on.
+    package var access: AccessDiagnosis?
     /// Every other member as this node reaches it; empty when it was not tried.
     package var peers: [PeerDial] = []
     package init() {}

@@ -41,6 +41,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var hasBootstrapMethod: Bool?
     /// nil: not checked yet, or the node's version does not check.
     package var readiness: Readiness?
+    /// nil: there are no rules yet, or the node's version does not report them.
+    package var access: AccessFacts?
 
     package init(dataDirectory: DataDirectoryState, storage: StorageHealth = .healthy) {
         self.dataDirectory = dataDirectory

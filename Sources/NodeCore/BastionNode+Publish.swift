@@ -5,6 +5,7 @@ import RaftCore
 /// What a node shows to its shell: routes, peers and views.
 extension BastionNode {
     mutating func publish() {
+        emit(publisher.publish(access: accessUpdate))
         let routing: RoutingView = routingView
         let table: RoutingTable = routing.table
         emit(publisher.publish(route: table))
@@ -14,6 +15,12 @@ extension BastionNode {
         let hasHeardOfLeader: Bool = raft.leader != nil || leadership.lastContact != nil
         history.record(routing: routing, table: table, hasHeardOfLeader: hasHeardOfLeader, wallTime: wallTime)
     }
+
+    package var accessUpdate: AccessUpdate {
+        AccessUpdate(state: state, reports: reports, identity: identity, isReplayed: replay.isComplete(raft: raft))
+    }
+
+    package var nodesWithOtherAccessRules: [NodeName] { observed.nodesWithOtherAccessRules(than: identity.name) }
 
     private var routingView: RoutingView {
         let leads: Bool = raft.role == .leader
@@ -66,6 +73,8 @@ extension BastionNode {
         case .tag: UpgradeReadiness.refusalOfTags(in: state)
         case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
         case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
+        case .setAccessRules, .enforceAccessRules, .rotateSecrets:
+            UpgradeReadiness.refusal(requiring: FeatureLevel.accessRules, committed: state.featureLevel)
         default: nil
         }
     }

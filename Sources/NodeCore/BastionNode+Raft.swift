@@ -138,7 +138,7 @@ extension BastionNode {
         case .settleLeaseWait(let milliseconds):
             if raft.role == .leader { ledger?.settled(milliseconds: milliseconds) }
         // The shell asks again whom to let in when it is told the members.
-        case .raiseFeatures, .requirePrograms, .finalizeUpgrade: publisher.invalidatePeers()
+        case .raiseFeatures, .requirePrograms, .finalizeUpgrade, .beginRotation: publisher.invalidatePeers()
         case .digestMark(let id):
             effects.append(.digest(state, index: index.rawValue))
             if stateMarks.removeAwaitedArchive(id: id) { handOutState(id, at: index) }

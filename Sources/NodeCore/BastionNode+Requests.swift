@@ -73,6 +73,11 @@ extension BastionNode {
             return SettingsPlanner(observed: observed, metadata: m).patchParameters(
                 version: version, set: set, unset: unset, review: &review)
         case .finalizeUpgrade: return SettingsPlanner(observed: observed, metadata: m).finalizeUpgrade(review: &review)
+        case .setAccessRules(let text, let version):
+            return AccessPlanner(observed: observed, metadata: m).setRules(text, expectedVersion: version, review: &review)
+        case .enforceAccessRules(let isOn): return AccessPlanner(observed: observed, metadata: m).enforce(isOn, review: &review)
+        case .rotateSecrets(let step):
+            return AccessPlanner(observed: observed, metadata: m).rotate(step, offer: offeredSecrets, review: &review)
         case .tag(let node, let set, let removed):
             return TagPlanner(observed: observed, metadata: m).tag(node, set: set, removed: removed, review: &review)
         case .createToken, .rotateToken, .revokeToken: return TokenPlanner(observed: observed, metadata: m).change(request, review: &review)

@@ -23,6 +23,7 @@ package struct BastionNode: Sendable {
     package internal(set) var pledgedBallot: FencingToken
     private(set) var provenPeers: [MemberID] = []
     private(set) var offeredAuthority: AuthorityOffer?
+    private(set) var offeredSecrets: SecretsOffer?
 
     // Components: each owns its state, and none knows the node.
     let replay: LogReplay
@@ -169,6 +170,7 @@ package struct BastionNode: Sendable {
         case .addressReported(let status): address?.record(status, effects: &effects)
         case .peersProven(let members): provenPeers = members.sorted()
         case .authorityOffered(let offer): offeredAuthority = offer
+        case .secretsOffered(let offer): offeredSecrets = offer
         case .hookAnswered(let token, let refusal): hooks.recordAnswer(token: token, refusal: refusal)
         case .effectFinished(let id, let outcome):
             guard let action = actions.finish(id: id) else { return }

@@ -24,6 +24,8 @@ package enum NodeEffect: Sendable {
     case hook(HookCall)
     /// Who signs this node's certificate from now on.
     case authority(ClusterAuthority)
+    /// Comes before the routes that depend on it.
+    case access(AccessUpdate)
     /// A snapshot of the state machine to be written, and the log before `compactBefore` to be dropped.
     case saveSnapshot(Snapshot, compactBefore: LogIndex)
     case reply(id: UInt64, Result<ClusterReply, BastionError>)

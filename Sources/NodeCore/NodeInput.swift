@@ -20,6 +20,8 @@ package enum NodeInput: Sendable {
     case peersProven(Set<MemberID>)
     /// What this node can bring when it leads a cluster without authority, or with one that ends.
     case authorityOffered(AuthorityOffer)
+    /// For the `rotateSecrets` request that follows.
+    case secretsOffered(SecretsOffer)
     /// `hooks.before_promotion` ended, or its time was over; nil: it refuses nothing.
     case hookAnswered(FencingToken, refusal: String?)
     case effectFinished(id: UInt64, PostgresOutcome)

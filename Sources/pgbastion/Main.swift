@@ -42,7 +42,7 @@ enum Main {
                             page: DocumentSources.configurationPage, example: DocumentSources.configurationExample)
                     }),
             ],
-            connector: connector, clientParts: [.doctor, .upgradeCheck, .switchover, .restart])
+            connector: connector, clientParts: [.doctor, .upgradeCheck, .switchover, .restart, .accessRules])
         if let reason = Terminal.outputFailure {
             Terminal.standard().note("Error: could not write to standard output: \(reason)")
             exit(status == 0 || status == 2 ? ErrorCode.io.exitStatus : status)

@@ -33,7 +33,7 @@ enum LayerTable {
                 "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux", "NIOFoundationEssentialsCompat",
             ])),
         "PostgresControl": Layer(
-            level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
+            level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
         // Decision 0002: GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
         "ProxyServer": Layer(level: 3, modules: nio.union(["ClusterModel", "AccessRules"])),

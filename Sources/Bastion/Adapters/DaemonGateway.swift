@@ -85,7 +85,7 @@ package struct DaemonGateway: ClusterGateway {
         // During a rolling upgrade: the leader cannot read the question, so this node says what it knows.
         case .refused(let error) where metadata.rehearses && error.code == .invalidData: return try await local(request, metadata)
         case .refused(let error): throw error
-        case .secrets, .asked: throw BastionError(.internal, "the leader gave the wrong answer")
+        case .secrets, .asked, .serverAccess, .credentials: throw BastionError(.internal, "the leader gave the wrong answer")
         }
     }
 
@@ -110,7 +110,7 @@ package struct DaemonGateway: ClusterGateway {
         switch try PeerCoding.decode(PeerAnswer.self, bytes) {
         case .asked(let reply): return reply
         case .refused(let error): throw error
-        case .reply, .secrets: throw NodeReply.mismatch(request)
+        case .reply, .secrets, .serverAccess, .credentials: throw NodeReply.mismatch(request)
         }
     }
 
@@ -118,6 +118,10 @@ package struct DaemonGateway: ClusterGateway {
     func local(_ request: ClusterRequest, _ metadata: RequestMetadata) async throws(BastionError) -> ClusterReply {
         var peer: PeerIdentity?
         if case .acceptPrimary(_, let dead) = request { try await memberWatch.requireParentStopped(assumingDead: dead) }
+        if case .rotateSecrets(.begin) = request {
+            let name = await driver.look { $0.state.cluster?.name ?? $0.identity.clusterName }
+            driver.submit(.secretsOffered(try SecretKeeper.generate(clusterName: name)))
+        }
         if case .addPeer(let name, let host, let port, _) = request {
             // A repeated request may name the leader itself, and nobody proves a secret to itself.
             if let own = await identity(at: host, port) { peer = own } else { peer = try await probe(name, host, port) }

@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 import FoundationEssentials
 import PostgresControl
@@ -12,12 +13,18 @@ enum PeerQuestion: Codable, Sendable {
     case secrets(MemberID)
     /// Something this one node is to do or to tell.
     case ask(NodeRequest, RequestMetadata)
+    /// The access rules in force on the node's server.
+    case serverAccess
+    /// For the proxy of a member that has proven the cluster secret. Not a `NodeRequest`, so that no operation can ask it.
+    case credentials(role: String)
 }
 
 enum PeerAnswer: Codable, Sendable {
     case reply(ClusterReply)
     case secrets(PostgresSecrets)
     case asked(NodeReply)
+    case serverAccess(PublishedAccess)
+    case credentials(RoleCredentials)
     case refused(BastionError)
 }
 

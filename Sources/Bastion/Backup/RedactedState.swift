@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 import Digests
 import FailoverCore
@@ -25,10 +26,15 @@ struct RedactedState {
             bytes = try StateCodec.canonical(original)
             originalSHA256 = SHA256.hex(bytes)
             // Reasons, event texts and runbook parameters are typed by operators and can contain secrets too.
-            let document = try JSONParser.parse(bytes, maximumDepth: 4 * JSONParser.maximumDepth)
+            var rest = original
+            rest.accessRules?.text = nil
+            let plain = try StateCodec.canonical(rest)
+            let document = try JSONParser.parse(plain, maximumDepth: 4 * JSONParser.maximumDepth)
             let redacted = redactor.redact(json: document, judgingNames: false).canonicalBytes
-            guard redacted != bytes || !removedSettings.isEmpty else { return }
+            let rules = original.accessRules?.text?.redacted
+            guard redacted != plain || !removedSettings.isEmpty || rules != original.accessRules?.text else { return }
             state = try StateArchive.state(redacted)
+            state.accessRules?.text = rules
             for name in removedSettings.keys { state.postgresParameters?.values[name] = nil }
             bytes = try StateCodec.canonical(state)
         } catch {

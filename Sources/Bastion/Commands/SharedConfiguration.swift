@@ -36,7 +36,7 @@ struct SharedConfiguration {
         guard !hello.isForStrangers || configuration.memberKeys == nil else {
             throw BastionError(
                 .forbidden, "the member at \(peer) does not have the same token",
-                hint: "copy its api-token to this machine, and name the copy")
+                hint: "copy its api-token to this machine, and name the copy; after `pgbastion secrets rotate`, only a new token is valid")
         }
         guard hello.isForStrangers || hello.clusterID != nil else {
             throw BastionError(.preconditionFailed, "node \"\(hello.nodeName)\" at \(peer) is not a member of a cluster yet")

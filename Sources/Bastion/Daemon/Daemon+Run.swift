@@ -25,6 +25,7 @@ extension Daemon {
         try transport.start()
         try await proxy.start()
         address?.start()
+        access.start()
         driver.start()
         let watching = Task { await memberWatch.run() }
         defer { watching.cancel() }
@@ -167,6 +168,7 @@ extension Daemon {
         _ = await serving.value
         observing.cancel()
         await proxy.stop()
+        access.stop()
         driver.stop()
         await transport.stop()
         guardLink?.stop()

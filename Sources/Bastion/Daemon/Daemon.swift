@@ -40,6 +40,7 @@ package final class Daemon: Sendable {
     let effects: EffectRouter
     let certificates: NodeCertificates
     let hooks: HookDesk
+    let access: AccessDirectory
     let start: NodeStart
     let memberWatch: MemberWatch
     let signals: DaemonSignals
@@ -66,6 +67,8 @@ package final class Daemon: Sendable {
             directory: configuration.raft.dataDirectory, snapshotRetain: configuration.raft.snapshotRetain)
         try GenerationFile(path: configuration.node.generationFile).check(store)
         if start.bootstraps { try Daemon.bootstrap(store) }
+        // A new cluster does not inherit the secrets of one that this machine belonged to.
+        if start.bootstraps { try MemberSecrets().save(for: configuration) }
         let files = MembershipFiles(configuration: configuration)
         try files.clearAction()
         let identity = store.identity
@@ -117,6 +120,8 @@ package final class Daemon: Sendable {
             cluster: identity.clusterID)
         hooks = HookDesk(configuration, log: { effects.log($0) }, answer: { submit(.hookAnswered($0, refusal: $1)) })
         effects.connect(hooks)
+        access = AccessDirectory(live: live, gateway: gateway, postgres: postgres, log: { effects.log($0) })
+        effects.connect(access)
         address = VirtualAddressLink.make(configuration, submit: submit, metrics: metrics)
         proxy = ProxyServer(
             settings: configuration.proxySettings, eventLoopGroup: clients,
@@ -174,9 +179,8 @@ package final class Daemon: Sendable {
                 storeBackup: { (options) async throws(BastionError) in
                     try await AllNodesBackup.storeOnThisNode(options: options, configurationPath: path)
                 },
-                inspect: {
-                    [inspector = NodeInspector(driver: driver, postgres: postgres)] (inspection, metadata) async throws(BastionError) in
-                    try await inspector.answer(inspection, metadata)
+                inspect: { [driver, postgres, access] (inspection, metadata) async throws(BastionError) in
+                    try await NodeInspector(driver: driver, postgres: postgres, access: access).answer(inspection, metadata)
                 }))
         effects.connect(
             storage: storage, transport: transport, proxy: proxy, postgres: postgres, guardLink: guardLink,

@@ -35,8 +35,8 @@ extension NodeConfiguration {
 
     /// What this node proves to the other members; nil: it can prove nothing, or certificates do it. Slow to make.
     var memberKeys: MemberKeys? {
-        guard raft.tls == nil, let secret = raft.secret ?? api.authToken else { return nil }
-        return MemberKeys(secret: Array(secret.revealed.utf8), previous: raft.previousSecret.map { Array($0.revealed.utf8) })
+        guard raft.tls == nil else { return nil }
+        return MemberKeys(secrets: MemberSecrets.load(for: self).accepted(with: self).map { Array($0.revealed.utf8) })
     }
 
     var proxySettings: ProxySettings {

@@ -21,6 +21,7 @@ package final class EffectRouter: EffectPerformer {
     private let parts = Mutex<Parts?>(nil)
     private let archives = Mutex<ArchiveDesk?>(nil)
     private let hooks = Mutex<HookDesk?>(nil)
+    private let access = Mutex<AccessDirectory?>(nil)
     private let mayStop = Mutex<StopState>(StopState())
     private let hasFailed = Atomic(false)
     private let cluster: Mutex<ClusterID?>
@@ -65,6 +66,7 @@ package final class EffectRouter: EffectPerformer {
 
     func connect(_ desk: ArchiveDesk) { archives.withLock { $0 = desk } }
     func connect(_ desk: HookDesk) { hooks.withLock { $0 = desk } }
+    func connect(_ directory: AccessDirectory) { access.withLock { $0 = directory } }
 
     func joined(_ cluster: ClusterID) {
         self.cluster.withLock { $0 = cluster }
@@ -91,6 +93,7 @@ package final class EffectRouter: EffectPerformer {
             p.postgres?.admit(Set(endpoints.map(\.host)).sorted()) { self.log($0) }
             Task { [driver = p.driver, peers = p.peers] in await peers.refreshAdmission(from: driver) }
         case .authority(let authority): p.certificates.adopt(authority)
+        case .access(let update): access.withLock { $0 }?.apply(update)
         case .saveSnapshot(let snapshot, let index): p.storage.save(snapshot, compactBefore: index)
         case .reply, .readConfirmed: break
         case .virtualAddress(let order): p.address?.apply(order)

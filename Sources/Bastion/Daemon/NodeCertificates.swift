@@ -124,9 +124,15 @@ package final class NodeCertificates: Sendable {
     }
 
     private func newAuthority() throws(BastionError) -> CertificateAuthority {
-        try made { now throws(TLSError) in
-            try CertificateAuthority.make(
-                name: "pgbastion \(clusterName)", from: now - Self.day, until: now + Self.authorityDays * Self.day)
+        try Self.makeAuthority(clusterName: clusterName, now: clock())
+    }
+
+    /// - Parameter now: Seconds since 1970.
+    static func makeAuthority(clusterName: String, now: Int64) throws(BastionError) -> CertificateAuthority {
+        do throws(TLSError) {
+            return try CertificateAuthority.make(name: "pgbastion \(clusterName)", from: now - day, until: now + authorityDays * day)
+        } catch {
+            throw BastionError(.internal, "a certificate cannot be made", detail: error.description)
         }
     }
 

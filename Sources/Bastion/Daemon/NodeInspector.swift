@@ -9,6 +9,7 @@ import RaftCore
 struct NodeInspector: Sendable {
     let driver: NodeDriver
     let postgres: PostgresLink?
+    let access: AccessDirectory
 
     func answer(_ inspection: Inspection, _ metadata: RequestMetadata) async throws(BastionError) -> InspectionReply {
         switch inspection {
@@ -30,6 +31,9 @@ struct NodeInspector: Sendable {
         case .journal(let runID): return .journal(lines: await driver.look { $0.state.journal(ofRun: runID) })
         case .digestAt(let index): return .digest(try await digest(at: index))
         case .planClone(let from, let keepOldSeconds): return .steps(try await planClone(from: from, keepOldSeconds: keepOldSeconds))
+        case .access(let question):
+            return .access(try await AccessDesk(driver: driver, directory: access, server: postgres?.server.access).answer(question))
+        case .rotation(let question): return .rotation(try await access.secrets.answer(question))
         }
     }
 

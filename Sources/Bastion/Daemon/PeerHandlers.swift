@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 import ConfigFiles
 import FailoverCore
@@ -75,6 +76,10 @@ struct PeerHandlers: Sendable {
                 answer = .asked(try await gateway.desk.answer(request, metadata))
             case .secrets:
                 answer = .secrets(try await secrets(for: hello.memberID))
+            case .serverAccess:
+                guard let rules = peers.postgres?.access.current else { throw BastionError(.unavailable, "this node has no access rules") }
+                answer = .serverAccess(rules.published)
+            case .credentials(let role): answer = .credentials(try await credentials(of: role, for: hello.memberID))
             }
         } catch {
             answer = .refused(error)
@@ -91,6 +96,16 @@ struct PeerHandlers: Sendable {
             throw BastionError(.unavailable, "this node has no passwords of the service roles yet")
         }
         return secrets
+    }
+
+    private func credentials(of role: String, for member: MemberID) async throws(BastionError) -> RoleCredentials {
+        guard peers.provenMembers.contains(member), await driver.look({ $0.isRegistered(member) }) else {
+            throw BastionError(.forbidden, "member \(member.short) is not registered, or has not proven the cluster secret")
+        }
+        guard let credentials = await peers.postgres?.access.credentials(of: role) else {
+            throw BastionError(.unavailable, "PostgreSQL did not answer")
+        }
+        return credentials
     }
 
     private func note(_ event: PeerEvent) {

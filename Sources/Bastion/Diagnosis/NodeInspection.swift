@@ -30,6 +30,7 @@ struct NodeInspection: Sendable {
         var result = await machine
         result.raft = await raft(configuration, measuresDisk: topics.contains(.raft))
         result.peers = await peers
+        result.access = await AccessDesk.diagnosis(driver: driver, server: postgres?.server.access)
         if let server = await server { server(&result) }
         return result
     }

@@ -150,6 +150,7 @@ package struct SupportBundle: Sendable {
     private mutating func noteSecrets(_ configuration: NodeConfiguration) {
         node = configuration.node.name.rawValue
         if let file = configuration.api.authTokenFile { noteToken(file) }
+        secrets += MemberSecrets.load(for: configuration).accepted(with: configuration)
         guard let text = TextFiles.read(configuration.node.stateDirectory + "/postgresql/secrets.json") else { return }
         // The file is ours; if it cannot be read as JSON, the whole text is what must not leave.
         do throws(BastionError) {

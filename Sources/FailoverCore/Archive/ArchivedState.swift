@@ -4,7 +4,7 @@ import ClusterModel
 /// into exactly 19 top-level keys, in a form that has one canonical text.
 ///
 /// - Invariant: `ArchivedState(state).clusterState()` equals `state`, whatever fields a later version adds: what has no key of its
-///   own stands under `cluster`. Only the authority of the nodes' certificates is left out, since an archive leaves the machine.
+///   own stands under `cluster`. The CA and the rotated secrets are left out, since an archive leaves the machine.
 package struct ArchivedState: Sendable, Hashable {
     /// Every key of the document, sorted.
     package static let keys = [
@@ -20,6 +20,7 @@ package struct ArchivedState: Sendable, Hashable {
     package init(_ state: ClusterState) throws {
         var state = state
         state.authority = nil
+        state.secrets = nil
         state.journals = nil
         guard let fields = try TreeEncoder.encode(state).fields else { throw ArchivedState.problem("a state is an object") }
         sections = ArchivedState.empty

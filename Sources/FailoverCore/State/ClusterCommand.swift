@@ -134,6 +134,12 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     /// Ends the rollback window. Proposed on an operator's request, once every member supports `level`.
     case finalizeUpgrade(level: UInt32)
     case appendJournal(JournalChunk)
+    /// Always a new version, so that every node writes its files again. Without `ident`, the present one stays.
+    case setAccessRules(AccessText?, expectedVersion: UInt64?)
+    case enforceAccessRules(Bool)
+    /// Its content is secret.
+    case beginRotation(generation: UInt64, SecretsOffer, retiring: [String])
+    case finishRotation(generation: UInt64, confirmed: [NodeName])
 }
 
 /// The content of `AssignPrimary`.

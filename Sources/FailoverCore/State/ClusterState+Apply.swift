@@ -56,6 +56,7 @@ extension ClusterState {
             cluster?.finalizedLevel = level
         case .finalizeUpgrade(let level):
             guard level > featureLevel else { throw Rejection("RA20", "the feature level is already \(featureLevel)") }
+            accessEnforcement = enforcesAccessRules
             cluster?.finalizedLevel = level
         case .registerNode(let record): try registerNode(record)
         case .removeNode(let name, let memberID): try removeNode(name, memberID)
@@ -160,6 +161,11 @@ extension ClusterState {
         case .releaseLock(let run): locks?.removeAll { $0.runID == run }
         case .recordRun(let summary): recordRun(summary)
         case .appendJournal(let chunk): try appendJournal(chunk)
+        case .setAccessRules(let text, let expected): try setAccessRules(text, expected: expected, by: entry.actor, at: entry.wallTime)
+        case .enforceAccessRules(let isOn): accessEnforcement = isOn
+        case .beginRotation(let generation, let offer, let retiring):
+            try beginRotation(generation: generation, offer: offer, retiring: retiring)
+        case .finishRotation(let generation, let confirmed): try finishRotation(generation: generation, confirmed: confirmed)
         case .digestMark: break
         case .clearBarrier(let node, let mark): try clearBarrier(node, mark)
         case .acceptPrimary(let node, let memberID): try acceptPrimary(node, memberID, at: entry.wallTime)

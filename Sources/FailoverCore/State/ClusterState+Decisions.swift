@@ -217,6 +217,13 @@ private struct DecisionLine {
             let names = set.keys.sorted().map { "set \($0)" } + unset.sorted().map { "unset \($0)" }
             let version = after.postgresParameters?.version ?? 0
             return DecisionLine("postgresql.parameters", "\(names.joined(separator: ", ")) (version \(version))")
+        case .setAccessRules(let text, _):
+            let version = after.accessRules?.version ?? 0
+            return DecisionLine("hba.changed", "the cluster's access rules are \(text == nil ? "unset" : "set") (version \(version))")
+        case .enforceAccessRules(let isOn):
+            return DecisionLine("hba.enforcement", "the proxies \(isOn ? "enforce" : "do not enforce") the access rules")
+        case .beginRotation(let generation, _, _): return DecisionLine("secrets.rotating", "rotation \(generation) has begun")
+        case .finishRotation(let generation, _): return DecisionLine("secrets.rotated", "rotation \(generation) is finished")
         default: return nil
         }
     }

@@ -119,6 +119,7 @@ extension ClusterState {
         idempotency = []
         // Whoever starts alone brings its own, and the others learn it when they are members.
         authority = nil
+        secrets = nil
         encryption = nil
         // The length of a lease is a setting; what is waited for and what the guard confirmed is not.
         leases.durationMilliseconds = leases.usualMilliseconds ?? leases.durationMilliseconds

@@ -53,6 +53,12 @@ package struct ClusterState: Sendable, Codable, Hashable {
     package var encryption: ReplicationEncryption?
     /// Planned changes, oldest first; nil: none was ever planned.
     package var plans: [PlannedChange]?
+    /// nil: the cluster never had any.
+    package var accessRules: AccessRulesRecord?
+    /// See `enforcesAccessRules`.
+    var accessEnforcement: Bool?
+    /// nil until `secrets rotate`, and after a restore.
+    package var secrets: ClusterSecrets?
 
     /// Limits, each named.
     package enum Caps {

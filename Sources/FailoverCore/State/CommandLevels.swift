@@ -23,6 +23,7 @@ extension ClusterCommand {
         case .setAuthority, .encryptReplication: FeatureLevel.proof
         case .setFileTags, .tagNode, .addPlan, .notePlan: FeatureLevel.plans
         case .appendJournal: FeatureLevel.journals
+        case .setAccessRules, .enforceAccessRules, .beginRotation, .finishRotation: FeatureLevel.accessRules
         }
     }
 }

@@ -7,6 +7,7 @@ struct Publisher: Sendable {
     private(set) var observeInterval: Duration?
     private var peers: [PeerEndpoint]?
     private var authority: ClusterAuthority?
+    private var access: AccessUpdate = AccessUpdate()
 
     mutating func publish(route table: RoutingTable) -> NodeEffect? {
         guard table != route else { return nil }
@@ -29,6 +30,12 @@ struct Publisher: Sendable {
         guard let current, current != authority else { return nil }
         authority = current
         return .authority(current)
+    }
+
+    mutating func publish(access update: AccessUpdate) -> NodeEffect? {
+        guard update != access else { return nil }
+        access = update
+        return .access(update)
     }
 
     mutating func publish(observeInterval interval: Duration) -> NodeEffect? {

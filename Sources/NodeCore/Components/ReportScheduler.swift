@@ -65,6 +65,7 @@ struct ReportKey: Hashable, Sendable {
     private var dataID: DataID?
     private var isStopping: Bool
     private var address: VirtualAddressView?
+    private var access: String?
 
     init(_ r: NodeReport) {
         guardState = r.guardStatus?.state
@@ -89,5 +90,6 @@ struct ReportKey: Hashable, Sendable {
         dataID = r.facts?.dataID
         isStopping = r.isStopping
         address = r.address
+        access = r.facts?.access?.digest
     }
 }

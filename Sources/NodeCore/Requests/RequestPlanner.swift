@@ -88,6 +88,9 @@ extension ClusterRequest {
         case .plan(let action, _, _): action.name
         case .cancelPlan: "plan.cancel"
         case .finalizeUpgrade: "upgrade.finalize"
+        case .setAccessRules(let text, _): text == nil ? "hba.unset" : "hba.set"
+        case .enforceAccessRules: "hba.enforce"
+        case .rotateSecrets: "secrets.rotate"
         }
     }
 }

@@ -61,7 +61,7 @@ extension ClusterRequest {
         case .takeHold: Set([primary].compactMap { $0 })
         case .plan(let action, _, _): Set([action.node].compactMap { $0 })
         case .promoteStandby, .transferLeadership, .pause, .resume, .patchPostgresParameters, .cancelOperation, .cancelDirective,
-            .cancelPlan, .createToken, .finalizeUpgrade,
+            .cancelPlan, .createToken, .finalizeUpgrade, .setAccessRules, .enforceAccessRules, .rotateSecrets,
             .rotateToken:
             []
         }

@@ -27,7 +27,12 @@ struct SwitchoverPlanner: RequestPlanner {
             "checkpoint on \(primary)", "hold new transactions", "stop \(primary)", "confirm that \(target) has the last record",
             "promote \(target)", "release the held transactions", "re-attach \(primary) as a replica",
         ] + slots.map { "the consumer of logical slot \($0.slot) \($0.state == .impossible ? "must begin anew" : "goes on")" }
-            + readinessNotes(from: primary, to: target)
+            + readinessNotes(from: primary, to: target) + accessNotes(from: primary, to: target)
+    }
+
+    private func accessNotes(from primary: NodeName, to target: NodeName) -> [String] {
+        guard observed.nodesWithOtherAccessRules(than: primary).contains(target) else { return [] }
+        return ["note: pg_hba.conf or pg_ident.conf on \(target) differs from \(primary); see `pgbastion hba diff`"]
     }
 
     private func readinessNotes(from primary: NodeName, to target: NodeName) -> [String] {

@@ -23,6 +23,8 @@ package enum Catalogue {
         UpgradeCheckOperation.self, UpgradeFinalizeOperation.self, DoctorOperation.self, ConfigDiffOperation.self,
         ConfigReloadOperation.self,
         TokenCreateOperation.self, TokenListOperation.self, TokenRotateOperation.self, TokenRevokeOperation.self,
+        HBAShowOperation.self, HBADiffOperation.self, HBATestOperation.self, HBASetOperation.self, HBAUnsetOperation.self,
+        HBARefusalsOperation.self, HBAEnforceOperation.self, SecretsRotateOperation.self,
     ]
 
     package static let operations: [AnyOperation] = all.map { AnyOperation($0) }

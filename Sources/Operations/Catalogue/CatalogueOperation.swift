@@ -61,6 +61,13 @@ package struct OperationContext: Sendable {
         return context
     }
 
+    /// For asking the leader about a change before anything is prepared for it.
+    var rehearsing: OperationContext {
+        var context = detached
+        context.dryRun = true
+        return context
+    }
+
     /// Hands a change to the leader; with `dryRun` the leader only judges it, and answers with its plan.
     func submit(_ request: ClusterRequest) async throws(BastionError) -> ClusterReply {
         var metadata = metadata

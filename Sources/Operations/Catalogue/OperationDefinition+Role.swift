@@ -7,6 +7,8 @@ extension OperationDefinition {
     ///   - overrides: A check that is passed over makes the operation destructive.
     package func requiredRole(given: [String] = [], overrides: [String] = []) -> TokenRole {
         if name.hasPrefix("token.") { return .admin }
+        // Whoever changes the access rules can become the superuser.
+        if risk != .reads, name.hasPrefix("hba.") || name.hasPrefix("secrets.") { return .admin }
         return risk(given: given, overrides: overrides).requiredRole
     }
 

@@ -124,7 +124,7 @@ extension DiagnosisCheck {
     package static let all: [DiagnosisCheck] =
         [
             local, config, network, raft, cluster, successors, postgres, ReadinessChecks.all, replication, upstreams, vip, backup, security,
-            systemd, upgrade,
+            AccessChecks.all, systemd, upgrade,
         ].flatMap { $0 }
 
     /// One check judged on one subject; what its need lacks skips it.

@@ -27,7 +27,7 @@ package enum PeerRemoveOperation: CatalogueOperation {
         name: "peer.remove", summary: "remove a node from the cluster",
         discussion: """
             Leadership moves away first when the node leads. Its replication slots are dropped; its old state is refused \
-            when it comes back.
+            when it comes back. It still knows the cluster's secrets until `pgbastion secrets rotate`.
             """,
         parameters: [
             ParameterDefinition(
@@ -70,7 +70,7 @@ package enum PeerRemoveOperation: CatalogueOperation {
                 hint: "look with `pgbastion peer list`", operationID: reply.operationID)
         }
         output.voters = left
-        output.summary = "\(input.name) was removed; \(left) voters are left"
+        output.summary = "\(input.name) was removed; \(left) voters are left. To lock it out, run `pgbastion secrets rotate`"
         return output
     }
 

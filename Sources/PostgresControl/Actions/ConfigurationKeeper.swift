@@ -18,6 +18,10 @@ actor ConfigurationKeeper: ServerComponent {
     private var enforcesTLS: Bool?
     /// The operator's files as they were when our parts stood in them.
     private var kept: Snapshot?
+    /// nil since the start of this process until the cluster state is current.
+    private var access: AccessOrder?
+    /// The version of the cluster's rules that cannot be loaded here.
+    private var rejected: (mark: String?, error: BastionError)?
     nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
 
     init(server: LocalServer) {
@@ -31,15 +35,58 @@ actor ConfigurationKeeper: ServerComponent {
 
     func set(enforcesTLS: Bool) { self.enforcesTLS = enforcesTLS }
 
-    func apply(layout: ConfigurationLayout) throws(BastionError) { try configuration(layout).apply() }
+    func set(access: AccessOrder) { self.access = access }
+
+    /// Why the cluster's rules are not in the files.
+    var rejection: BastionError? { rejected.flatMap { $0.mark == access?.mark ? $0.error : nil } }
+
+    func reject(mark: String?, because error: BastionError) { rejected = (mark, error) }
+
+    /// The cluster's rules, if this version has not been written yet. A later hand edit therefore stays.
+    func dueRules(in files: AccessRuleFiles) throws(BastionError) -> AccessOrder? {
+        guard input.managesHBA, let access, access.text != nil, rejection == nil, try files.appliedMark() != access.mark else { return nil }
+        return access
+    }
+
+    /// A stopped server also gets the cluster's rules, which only pgbastion's parser can check then.
+    func apply(layout: ConfigurationLayout) throws(BastionError) {
+        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
+        try files.endTrial()
+        var due: AccessOrder? = DataDirectory.hasPostmaster(input.dataDirectory) ? nil : try dueRules(in: files)
+        do throws(BastionError) {
+            if let text = due?.text { _ = try files.lines(of: text) }
+        } catch {
+            reject(mark: due?.mark, because: error)
+            due = nil
+        }
+        try apply(layout: layout, installing: due)
+    }
+
+    /// - Parameters:
+    ///   - order: Its rules replace the operator's.
+    ///   - mark: The operator's rules count as this version of the cluster's.
+    func apply(layout: ConfigurationLayout, installing order: AccessOrder? = nil, marking mark: String?) throws(BastionError) {
+        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
+        var configuration: LocalConfiguration = configuration(layout)
+        configuration.replacement = order?.text
+        configuration.mark = mark
+        if mark == nil, input.managesHBA { configuration.mark = try files.appliedMark() }
+        if let text = order?.text { try files.keepCopies(before: text) }
+        try configuration.apply()
+        if let mark = configuration.mark { try files.remember(mark: mark) }
+    }
+
+    func apply(layout: ConfigurationLayout, installing order: AccessOrder?) throws(BastionError) {
+        try apply(layout: layout, installing: order, marking: order?.mark)
+    }
 
     func admitMembers() async throws(BastionError) {
         let wanted = members
         guard DataDirectory.version(input.dataDirectory) != nil else { return }
-        let configuration = configuration(try layout())
+        let layout = try layout()
         // A server starts with the rules of its time; files that are not ours wait for the first settings.
-        if try configuration.isInPlace {
-            try configuration.apply()
+        if try configuration(layout).isInPlace {
+            try apply(layout: layout)
             if DataDirectory.hasPostmaster(input.dataDirectory) {
                 try await query("SELECT pg_reload_conf()", "reload the access rules")
             }
@@ -54,7 +101,7 @@ actor ConfigurationKeeper: ServerComponent {
         let layout = try layout()
         let files = [layout.configFile, layout.hbaFile, layout.identFile]
         let before = files.map { FileStamp($0) }
-        try configuration(layout).apply()
+        try apply(layout: layout)
         if files.map({ FileStamp($0) }) != before { try await query("SELECT pg_reload_conf()", "reload the configuration") }
         // Which files count is said by two others.
         kept = snapshot(of: files + [input.adoptedFile, input.dataDirectory + "/postmaster.opts"])
@@ -68,6 +115,7 @@ actor ConfigurationKeeper: ServerComponent {
     private func configuration(_ layout: ConfigurationLayout) -> LocalConfiguration {
         var configuration = LocalConfiguration(input: input, layout: layout, members: members, enforcesTLS: enforcesTLS)
         configuration.syncsSlots = DataDirectory.version(input.dataDirectory)?.syncsSlots ?? false
+        configuration.admitsProxies = access?.isEnforced
         return configuration
     }
 

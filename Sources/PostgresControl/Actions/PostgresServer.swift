@@ -9,6 +9,7 @@ import Synchronization
 package final class PostgresServer: Sendable {
     private let input: PostgresSettingsInput
     let worker: ServerWorker
+    package let access: ServerAccessControl
     private let keeper: QuarantineKeeper
     private let dryRunSurvey: ReseedSurvey
     private let reader: FactsReader
@@ -43,6 +44,7 @@ package final class PostgresServer: Sendable {
         keeper = QuarantineKeeper(input)
         dryRunSurvey = ReseedSurvey(input: input)
         worker = ServerWorker(input: input, programs: programs, reader: reader)
+        access = ServerAccessControl(input: input, worker: worker, watch: reader.access)
     }
 
     /// What is known now, never from before the call. Returns within `healthTimeout` plus 0.2 s; then without `server`, and
@@ -181,6 +183,7 @@ package final class PostgresServer: Sendable {
         var facts = await reader.read()
         encryption.complete(&facts)
         readiness.complete(facts: &facts)
+        facts.access = access.facts
         reading.withLock { reading in
             reading.current = nil
             reading.last = facts

@@ -187,17 +187,9 @@ actor Reseeder: ServerComponent {
         if layout.configFile.hasPrefix(target + "/") { try DurableFiles.remove(input.adoptedFile) }
         LocalFiles(input).restrictKey(inCopy: target, configFile: layout.configFile)
         try await adopter.learnStopped(layout, dataDirectory: target)
-        let hasRules = DurableFiles.exists(layout.hbaFile)
+        try AccessRuleFiles(input: input, layout: layout).writeFirstRules()
         try await configuration.apply(layout: layout)
-        if !hasRules { try writeFirstRules(layout.hbaFile) }
         try DurableFiles.write("", to: target + "/standby.signal")
         try DurableFiles.flushDirectory(target)
-    }
-
-    /// The source keeps its access rules outside its data directory, and this node has none: without any, nobody could use
-    /// the node once it is the primary.
-    private func writeFirstRules(_ path: String) throws(BastionError) {
-        guard input.managesHBA, let text = try DurableFiles.read(path) else { return }
-        try DurableFiles.write(text + LocalConfiguration.firstRules, to: path)
     }
 }

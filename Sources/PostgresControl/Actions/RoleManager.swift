@@ -26,6 +26,26 @@ actor RoleManager: ServerComponent {
         try store.save(secrets)
     }
 
+    /// On a primary whose roles do not have the stored passwords yet. Any other server gets them by replication, or when it is promoted.
+    func applyNewPasswords() async throws(BastionError) {
+        guard try store.load()?.rewindVerifier == nil, DataDirectory.hasPostmaster(input.dataDirectory),
+            !DurableFiles.exists(input.standbySignal)
+        else { return }
+        try await ensureRoles()
+    }
+
+    /// A session that logged in with an old password would otherwise go on for as long as it likes.
+    func terminateSessions(sparingSlots slots: [String]) async throws(BastionError) {
+        guard DataDirectory.hasPostmaster(input.dataDirectory) else { return }
+        let roles: String = [input.replicationUser, input.rewindUser].map(ServerWorker.literal).joined(separator: ", ")
+        let spared: String = (slots + [""]).map(ServerWorker.literal).joined(separator: ", ")
+        try await query(
+            """
+            SELECT pg_terminate_backend(pid) FROM pg_stat_activity a WHERE usename IN (\(roles))
+              AND NOT EXISTS (SELECT FROM pg_replication_slots s WHERE s.active_pid = a.pid AND s.slot_name IN (\(spared)))
+            """, "terminate the sessions of the service roles")
+    }
+
     /// - Returns: The verifier the role has now.
     private func ensureRole(
         _ name: String, _ options: String, _ password: String, _ known: String?

@@ -8,7 +8,8 @@ actor ServerWorker: ServerComponent {
     let parameters: ParameterReader
     let inspector: StoppedInspector
     let slots: SlotKeeper
-    private let roles: RoleManager
+    let roles: RoleManager
+    private let accessRules: AccessRuleInstaller
     private let timelines: TimelineReserver
     private let replay: ReplayUnblocker
     let applier: SettingsApplier
@@ -21,6 +22,8 @@ actor ServerWorker: ServerComponent {
     private let slotCopies: LogicalSlotCopies
     private var isTaken = false
     private var isLongJobRunning = false
+    /// The passwords in the replicated state, which no other member's may replace.
+    private var rotated: PostgresSecrets?
     private var waiting: [CheckedContinuation<Void, Never>] = []
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
@@ -35,6 +38,7 @@ actor ServerWorker: ServerComponent {
         inspector = StoppedInspector(server: server)
         slots = SlotKeeper(server: server)
         roles = RoleManager(server: server)
+        accessRules = AccessRuleInstaller(server: server, configuration: configuration)
         timelines = TimelineReserver(server: server)
         replay = ReplayUnblocker(server: server)
         applier = SettingsApplier(server: server, configuration: configuration, adopter: adopter, slotCopies: slotCopies)
@@ -158,10 +162,43 @@ actor ServerWorker: ServerComponent {
         try await configuration.admitMembers()
     }
 
+    /// The order counts at once, so that a clone which is running ends with it.
+    func keepAccessRules(_ order: AccessOrder) async throws(BastionError) {
+        await configuration.set(access: order)
+        await take()
+        defer { release() }
+        try await accessRules.keep()
+        if let rejection = await configuration.rejection { throw rejection }
+    }
+
+    func checkAccessRules(_ text: AccessText) async throws(BastionError) {
+        // The server does not run during a long job.
+        guard !isLongJobRunning else { return }
+        await take()
+        defer { release() }
+        try await accessRules.check(text)
+    }
+
+    func firstAccessRules() async throws(BastionError) -> AccessText {
+        await take()
+        defer { release() }
+        return try await accessRules.firstRules()
+    }
+
     func secrets() throws(BastionError) -> PostgresSecrets? { try store.load() }
     func adopt(_ secrets: PostgresSecrets) throws(BastionError) {
+        guard rotated?.hasSamePasswords(as: secrets) != false else { return }
         try DurableFiles.makeDirectory(input.ownDirectory)
         try store.save(secrets)
+    }
+
+    func adopt(rotated secrets: PostgresSecrets) async throws(BastionError) {
+        await take()
+        defer { release() }
+        try DurableFiles.makeDirectory(input.ownDirectory)
+        try store.replacePasswords(with: secrets)
+        rotated = secrets
+        try await roles.applyNewPasswords()
     }
 
     static func literal(_ text: String) -> String {

@@ -73,8 +73,9 @@ final class EncryptionTrial: Sendable {
         }
         switch result {
         case .connected: return .worked
-        // Class 53: no connection is free; 57: the server starts or stops.
-        case .refused(let state, let message): return state.hasPrefix("53") || state.hasPrefix("57") ? .unclear(message) : .failed(message)
+        // Class 53: no connection is free; 57: the server starts or stops; 28P01: a replica has not replayed a rotated password yet.
+        case .refused(let state, let message):
+            return ["53", "57", "28P01"].contains(where: state.hasPrefix) ? .unclear(message) : .failed(message)
         case .unreachable(let reason): return reason == "no answer in time" ? .unclear(reason) : .failed(reason)
         }
     }

@@ -72,9 +72,7 @@ struct RestoredData: Sendable {
     func record(_ point: RecoveredPoint, of directory: String) throws(BastionError) {
         let layout = layout(of: directory)
         if layout.configFile.hasPrefix(directory + "/") { try DurableFiles.remove(input.adoptedFile) }
-        if input.managesHBA, !DurableFiles.exists(layout.hbaFile) {
-            try DurableFiles.write(LocalConfiguration.firstRules, to: layout.hbaFile)
-        }
+        try AccessRuleFiles(input: input, layout: layout).writeFirstRules()
         if !DurableFiles.exists(layout.configFile) { try DurableFiles.write("", to: layout.configFile) }
         try DurableFiles.write(try OwnJSON.encode(point, input.recoveredPointFile), to: input.recoveredPointFile)
     }

@@ -9,6 +9,7 @@ actor FactsReader {
     private let programs: ProgramRunner
     private let probe: StorageProbe
     private let executor: QueueExecutor
+    nonisolated let access: AccessWatch
     private var knownVersion: PostgresVersion?
     private var control: (stamp: FileStamp, data: ControlData)?
     private var histories: [TimelineID: [TimelineSwitch]] = [:]
@@ -36,6 +37,7 @@ actor FactsReader {
         self.session = session
         self.programs = programs
         self.probe = probe
+        access = AccessWatch(input: input)
     }
 
     /// Whether the operator's files say something about TLS, which counts before our own file takes it over. Read once for each reload.
@@ -98,6 +100,8 @@ actor FactsReader {
                 var server: ServerFacts = try completed(answer, version: version)
                 server.insufficientSettings = await insufficientSettings(of: server)
                 server.roleProblems = await roleProblems(of: server)
+                await access.update(
+                    readAt: answer.filesReadAt, offersTLS: server.encryption?.isOn == true, version: version, session: session)
                 facts.server = server
                 if facts.server?.encryption?.isForMembers == true, decidesAboutTLS(answer.filesReadAt, version) {
                     facts.server?.encryption?.isForMembers = nil
@@ -114,6 +118,7 @@ actor FactsReader {
             await session.close()
             facts.refusal = input.starts.refusal
             facts.sqlError = facts.refusal?.reason ?? "the server does not run"
+            if facts.unfinishedJob == nil { access.updateStopped(version: version) }
         }
         facts.control = await controlData()?.file
     }

@@ -49,6 +49,22 @@ actor SQLSession {
         }
     }
 
+    /// Runs one statement with `value` as its parameter `$1`. The deadline includes the wait for this session.
+    func run(statement: String, value: String, by deadline: Deadline) throws(SQLFailure) -> SQLTable {
+        guard !deadline.isOver else { throw SQLFailure(kind: .timedOut, message: "PostgreSQL did not answer in time") }
+        let wasOpen: Bool = connection != nil
+        defer { if isInTemplate { close() } }
+        do throws(SQLFailure) {
+            let open: OpaquePointer = try opened(deadline)
+            let isSent: Bool = value.withCString { PQsendQueryParams(open, statement, 1, nil, [$0], nil, nil, 0) == 1 }
+            guard isSent else { throw lost(open) }
+            return try results(on: open, deadline: deadline).first ?? SQLTable()
+        } catch {
+            guard wasOpen, connection == nil, error.kind == .notConnected else { throw error }
+            return try run(statement: statement, value: value, by: deadline)
+        }
+    }
+
     /// Sends a statement without waiting for its result. Returns the server process of this session.
     func begin(_ statement: String, within timeout: Duration) throws(SQLFailure) -> Int32 {
         let open = try opened(.after(timeout))
@@ -98,6 +114,10 @@ actor SQLSession {
 
     private func execute(_ batch: String, on open: OpaquePointer, deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
         guard PQsendQuery(open, batch) == 1 else { throw lost(open) }
+        return try results(on: open, deadline: deadline)
+    }
+
+    private func results(on open: OpaquePointer, deadline: Deadline) throws(SQLFailure) -> [SQLTable] {
         try flush(open, deadline)
         var tables: [SQLTable] = []
         var failure: SQLFailure?

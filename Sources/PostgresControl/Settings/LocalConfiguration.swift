@@ -1,11 +1,10 @@
+import AccessRules
 import ClusterModel
 import Glibc
 
 /// Our marked parts of the operator's files: one line of `postgresql.conf`, one block each of `pg_hba.conf` and
 /// `pg_ident.conf`. Everything else in them is left as it is.
 struct LocalConfiguration: Sendable {
-    static let begin = "# pgbastion: begin (written by pgbastion, changes are overwritten)"
-    static let end = "# pgbastion: end"
     static let includeMark = "# pgbastion: keep this line last"
     static let identMap = "pgbastion"
     /// For a copy that came without `pg_hba.conf`.
@@ -18,13 +17,24 @@ struct LocalConfiguration: Sendable {
     var enforcesTLS: Bool?
     /// AG26: replicas ask the primary for its slots, as the role with which they stream.
     var syncsSlots = false
+    /// The cluster enforces its access rules, so the proxies need lines of their own; nil: as the block says that is there.
+    var admitsProxies: Bool?
+    /// Takes the place of the operator's rules.
+    var replacement: AccessText?
+    /// `AccessText.mark` of the cluster's rules that the operator's came from.
+    var mark: String?
 
     /// Brings all files into the wanted form; files that are right already are not touched.
     func apply() throws(BastionError) {
         try includeSettingsFile()
         guard input.managesHBA else { return }
-        try setBlock(accessRules, in: layout.hbaFile)
-        try setBlock(identRules, in: layout.identFile)
+        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
+        let present: AccessText = try files.operatorText()
+        let hba: String = replacement?.hba ?? present.hba
+        let block: [String] = (mark.map { [ManagedBlock.markPrefix + $0] } ?? []) + accessRules + derivedRules(from: hba, files: files)
+        // The mark is written last: after a crash, both files are written again.
+        try write(block: identRules, operatorText: replacement?.ident ?? present.ident ?? "", to: layout.identFile)
+        try write(block: block, operatorText: hba, to: layout.hbaFile)
     }
 
     /// Whether this server's files carry our parts already.
@@ -41,7 +51,7 @@ struct LocalConfiguration: Sendable {
         let include = "include \(SettingsFile.quoted(input.settingsFile)) \(LocalConfiguration.includeMark)"
         let new = (lines.map(String.init) + [include, ""]).joined(separator: "\n")
         do {
-            try DurableFiles.update(new, at: layout.configFile, mode: mode(of: layout.configFile))
+            try DurableFiles.update(new, at: layout.configFile, mode: Self.mode(of: layout.configFile))
         } catch {
             // The line may as well be written by whoever owns the file.
             throw BastionError(
@@ -49,18 +59,20 @@ struct LocalConfiguration: Sendable {
         }
     }
 
-    /// The block stands at the top: the first matching rule counts.
-    private func setBlock(_ block: [String], in path: String) throws(BastionError) {
-        var lines = (try DurableFiles.read(path) ?? "").split(separator: "\n", omittingEmptySubsequences: false)[...]
-        if let first = lines.firstIndex(of: LocalConfiguration.begin[...]),
-            let last = lines[first...].firstIndex(of: LocalConfiguration.end[...])
-        {
-            lines.removeSubrange(first...last)
-        }
-        while lines.last?.isEmpty == true { lines.removeLast() }
-        let own = block.isEmpty ? [] : [LocalConfiguration.begin] + block + [LocalConfiguration.end]
-        let new = (own + lines.map(String.init) + [""]).joined(separator: "\n")
-        try DurableFiles.update(new, at: path, mode: mode(of: path))
+    private func write(block: [String], operatorText: String, to path: String) throws(BastionError) {
+        try DurableFiles.update(ManagedBlock.text(block: block, operatorText: operatorText), at: path, mode: Self.mode(of: path))
+    }
+
+    /// The lines that depend on the operator's rules.
+    private func derivedRules(from hba: String, files: AccessRuleFiles) -> [String] {
+        let rules: [AccessRule]
+        // PostgreSQL does not load such a file either, and `AccessWatch` reports why.
+        do throws(BastionError) { rules = try HBAParser.rules(text: hba, path: layout.hbaFile, context: files.context) } catch { rules = [] }
+        // This node's own proxy connects from the node's address, or from any local one if that is a name.
+        let own: String = IPHost(input.nodeAddress) == nil ? "samehost" : input.nodeAddress
+        let isEnforced: Bool = admitsProxies ?? presentBlock.contains(ManagedBlock.proxyHeading)
+        return ManagedBlock.derivedLines(
+            for: rules, replicationUser: input.replicationUser, rewindUser: input.rewindUser, proxies: isEnforced ? members + [own] : [])
     }
 
     /// AG23: the superuser only over the local socket; the service users only from members.
@@ -88,14 +100,10 @@ struct LocalConfiguration: Sendable {
     }
 
     /// After a start the members are known before the cluster's settings are.
-    private var isEnforced: Bool {
-        do {
-            let text = try DurableFiles.read(layout.hbaFile) ?? ""
-            guard let block = text.firstRange(of: LocalConfiguration.begin).map({ text[$0.upperBound...] }) else { return false }
-            return block[..<(block.firstRange(of: LocalConfiguration.end)?.lowerBound ?? block.endIndex)].contains("\nhostssl ")
-        } catch {
-            return false
-        }
+    private var isEnforced: Bool { presentBlock.contains("\nhostssl replication \(Self.word(input.replicationUser)) samehost ") }
+
+    private var presentBlock: String {
+        do throws(BastionError) { return ManagedBlock.block(of: try DurableFiles.read(layout.hbaFile) ?? "") } catch { return "" }
     }
 
     /// Only when the operating system's user has another name than the superuser.
@@ -123,7 +131,7 @@ struct LocalConfiguration: Sendable {
         return isAddress ? plain : "\"\(plain)\""
     }
 
-    private func mode(of path: String) -> mode_t {
+    static func mode(of path: String) -> mode_t {
         var status = stat()
         return stat(path, &status) == 0 ? status.st_mode & 0o777 : 0o600
     }

@@ -16,6 +16,10 @@ package struct PostgresSecrets: Codable, Sendable, Hashable, CustomStringConvert
     /// Never the contents.
     package var description: String { "PostgresSecrets(hidden)" }
 
+    func hasSamePasswords(as other: PostgresSecrets) -> Bool {
+        replicationPassword == other.replicationPassword && rewindPassword == other.rewindPassword
+    }
+
     static func generated() -> PostgresSecrets {
         PostgresSecrets(replicationPassword: password(), rewindPassword: password())
     }
@@ -38,6 +42,14 @@ struct SecretStore: Sendable {
     func save(_ secrets: PostgresSecrets) throws(BastionError) {
         try DurableFiles.update(try OwnJSON.encode(secrets, input.secretsFile), at: input.secretsFile)
         try writePassfiles(forReceiver: true)
+    }
+
+    /// SE3: a receiver's passfile that a pledge has emptied stays empty.
+    func replacePasswords(with secrets: PostgresSecrets) throws(BastionError) {
+        if try load()?.hasSamePasswords(as: secrets) != true {
+            try DurableFiles.update(try OwnJSON.encode(secrets, input.secretsFile), at: input.secretsFile)
+        }
+        try writePassfiles(forReceiver: try DurableFiles.read(input.passfile)?.hasPrefix("*") == true ? true : nil)
     }
 
     /// Without secrets nothing is written.

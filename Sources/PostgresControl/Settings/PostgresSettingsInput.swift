@@ -16,8 +16,8 @@ package struct PostgresSettingsInput: Sendable {
     package var superuser = "postgres"
     /// From `postgresql.connect_dsn`; `DatabaseChoice` has the fallbacks.
     package var database: String = DatabaseChoice.standard
-    package var replicationUser = "replicator"
-    package var rewindUser = "pgbastion_rewind"
+    package var replicationUser = PostgresSettingsInput.usualReplicationUser
+    package var rewindUser = PostgresSettingsInput.usualRewindUser
     package var clusterName = "pgbastion"
     /// Settings of the command line, for example `max_connections`; they override the defaults of `PostmasterCommand`.
     package var commandLineSettings: [String: String] = [:]
@@ -62,6 +62,8 @@ package struct PostgresSettingsInput: Sendable {
     package var timestamp: @Sendable () -> String = { WallClock.compactTimestamp() }
 
     static let usualMode = "prefer"
+    package static let usualReplicationUser: String = "replicator"
+    package static let usualRewindUser: String = "pgbastion_rewind"
 
     /// Shared by all copies: a reload changes it.
     private let healthLimit = LiveValue(Duration.seconds(3))
@@ -86,7 +88,7 @@ package struct PostgresSettingsInput: Sendable {
 }
 
 /// PEM files for the server.
-package struct ServerCertificate: Sendable, Hashable {
+package struct ServerCertificate: Sendable, Hashable, Codable {
     package var certificate: String
     package var key: String
 

@@ -13,6 +13,13 @@ package struct MemberKeys: Sendable, Hashable {
         all = [MemberKeys.key(secret)] + (previous.map { [MemberKeys.key($0)] } ?? [])
     }
 
+    /// - Parameter secrets: The first one is shown to others.
+    /// - Returns: nil without any.
+    package init?(secrets: [[UInt8]]) {
+        guard !secrets.isEmpty else { return nil }
+        all = secrets.map(MemberKeys.key)
+    }
+
     /// Each transport asks for the same keys at its start, and again with every reload. Limit: the newest four are remembered.
     private static let known = Mutex<[(secret: [UInt8], key: SharedKey)]>([])
 

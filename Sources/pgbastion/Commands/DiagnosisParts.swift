@@ -3,7 +3,7 @@ import ClusterModel
 import CommandLineInterface
 import Operations
 
-/// What the client does itself for `doctor` and `upgrade-check`.
+/// What the client does itself for `doctor`, `upgrade-check` and `hba set`.
 extension ClientPart {
     /// `--pre` asks no daemon; without a daemon the part about this machine still works.
     static let doctor = ClientPart(
@@ -27,4 +27,7 @@ extension ClientPart {
     static let upgradeCheck = ClientPart(
         operation: "upgrade-check",
         prepare: { input, path throws(BastionError) in try await ReleaseFile.upgradeCheckInput(from: input, configuration: path) })
+
+    static let accessRules = ClientPart(
+        operation: "hba.set", prepare: { input, _ throws(BastionError) in try AccessRuleInput.readingFiles(of: input) })
 }

@@ -1,0 +1,85 @@
+import AccessRules
+import ClusterModel
+import FailoverCore
+import NodeCore
+import PostgresControl
+
+/// Answers what the `hba` commands and `doctor` ask of this node. Everything here can leave through the API, so nothing has a password.
+struct AccessDesk: Sendable {
+    let driver: NodeDriver
+    let directory: AccessDirectory
+    let server: ServerAccessControl?
+
+    func answer(_ question: AccessQuestion) async throws(BastionError) -> AccessAnswer {
+        switch question {
+        case .cluster:
+            let update: AccessUpdate = await driver.look { $0.accessUpdate }
+            var record: AccessRulesRecord? = update.rules
+            record?.text = update.rules?.text?.redacted
+            return .cluster(record, isEnforced: update.isEnforced)
+        case .compare(let text?, let asksServer): return .comparison(try await requireServer().compare(with: text, asksServer: asksServer))
+        case .compare(nil, _): return .comparison(try await compareWithCluster())
+        case .apply(let version, let isEnforced):
+            try await directory.rules.waitUntilApplied(version: version, isEnforced: isEnforced)
+            return .applied
+        case .test(let login): return .test(try await test(login))
+        case .refusals: return .refusals(directory.refusals.counts)
+        }
+    }
+
+    /// nil on a witness, and before the node has data.
+    static func diagnosis(driver: NodeDriver, server: ServerAccessControl?) async -> AccessDiagnosis? {
+        guard let server, let facts = server.facts else { return nil }
+        let update: AccessUpdate = await driver.look { $0.accessUpdate }
+        var diagnosis: AccessDiagnosis = AccessDiagnosis(isEnforced: update.isEnforced)
+        let exposed: [AccessRule] = server.current?.published.access.passwordlessRules(matching: update.memberHosts) ?? []
+        diagnosis.passwordlessRules = exposed.map { "\($0.path):\($0.line): \($0)" }
+        diagnosis.differingNodes = await driver.look { $0.nodesWithOtherAccessRules }
+        diagnosis.problem = facts.problem
+        return diagnosis
+    }
+
+    private func requireServer() throws(BastionError) -> ServerAccessControl {
+        guard let server else { throw BastionError(.preconditionFailed, "this node is a witness: it has no PostgreSQL") }
+        return server
+    }
+
+    /// The cluster's rules may not load here, which is a finding and not a failure.
+    private func compareWithCluster() async throws(BastionError) -> RuleComparison {
+        let server: ServerAccessControl = try requireServer()
+        let text: AccessText? = await driver.look { $0.state.accessRules?.text }
+        do throws(BastionError) { return try await server.compare(with: text, asksServer: false) } catch {
+            var comparison: RuleComparison = try await server.compare(with: nil, asksServer: false)
+            comparison.problem = error.message
+            return comparison
+        }
+    }
+
+    private func test(_ login: LoginQuestion) async throws(BastionError) -> LoginAnswer {
+        let server: ServerAccessControl = try requireServer()
+        guard let address = IPHost(login.address) else { throw BastionError(.invalidRequest, "the address is not an IP address") }
+        guard let access = server.current?.published.access else {
+            throw BastionError(.unavailable, "this node has no access rules in force", detail: server.facts?.problem)
+        }
+        var attempt: LoginAttempt = LoginAttempt(
+            address: address, isEncrypted: login.usesTLS && access.tls != .off, database: login.database ?? "", user: login.user,
+            isPhysicalReplication: login.database == nil)
+        attempt.hostName = login.hostName
+        if access.verdict(for: attempt) == .needsRoleMemberships { attempt.memberOf = await server.credentials(of: login.user)?.memberOf }
+        let rule: AccessRule? = access.decidingRule(for: attempt)
+        var answer: LoginAnswer = LoginAnswer(
+            method: nil, refusal: nil, rule: rule?.description, place: rule.map { "\($0.path):\($0.line)" },
+            serverOffersTLS: access.tls != .off)
+        switch access.verdict(for: attempt) {
+        case .admit(let rule): answer.method = rule.method
+        case .refuse(let message): answer.refusal = message
+        case .needsRoleMemberships:
+            throw BastionError(.unavailable, "could not look up the memberships of role \"\(login.user)\"", hint: "see `pgbastion status`")
+        case .needsHostName:
+            throw BastionError(
+                .invalidRequest, "the rule at \(answer.place ?? "") depends on the client's host name",
+                hint: "give the name that the address resolves to with --host-name, or an empty one if it has none")
+        }
+        return answer
+    }
+}

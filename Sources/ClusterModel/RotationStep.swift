@@ -1,0 +1,30 @@
+/// The two changes of the replicated state in `secrets rotate` (decision 0055). The Raft leader's daemon generates the secrets.
+package enum RotationStep: Sendable, Codable, Hashable {
+    /// New secrets become valid beside the old ones. `retiring`: the digests of the cluster secrets that the members accept now.
+    case begin(generation: UInt64, retiring: [String])
+    /// The old ones become invalid. `confirmed`: the members that have the new ones.
+    case finish(generation: UInt64, confirmed: [NodeName])
+}
+
+/// What `secrets rotate` asks of one node.
+package enum RotationQuestion: Sendable, Codable, Hashable {
+    case status
+    /// Answers when the node has applied this step of this generation.
+    case adopt(generation: UInt64, isFinished: Bool)
+    /// Terminates the sessions of the service roles, except the members' replication streams.
+    case terminateServiceSessions
+}
+
+/// One node's answer to a `RotationQuestion`.
+package struct RotationStatus: Sendable, Codable, Hashable {
+    /// Of the latest rotation; 0: there was none.
+    package var generation: UInt64 = 0
+    /// It has begun but not finished, and no node was removed since.
+    package var canResume: Bool = false
+    /// SHA-256 of each cluster secret that this node accepts from its configuration. Only for the Raft leader.
+    package var configuredDigests: [String] = []
+    /// `raft.tls_enabled`: certificates take the place of the cluster secret.
+    package var usesCertificates: Bool = false
+
+    package init() {}
+}

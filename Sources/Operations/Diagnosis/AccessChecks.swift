@@ -1,0 +1,39 @@
+import ClusterModel
+
+/// The checks of `doctor` on a node's `pg_hba.conf` and `pg_ident.conf`.
+enum AccessChecks {
+    static let all: [DiagnosisCheck] = [
+        check(
+            "hba_exposed", .error, asks: "no client gets in without a password because it comes through a proxy",
+            hint: "look at `pgbastion hba refusals`, then run `pgbastion hba enforce`; or remove the rule"
+        ) { access in
+            guard !access.isEnforced else { return .ok("the proxies enforce the access rules") }
+            guard let first = access.passwordlessRules.first else { return .ok("no passwordless rule matches a member's address") }
+            return .fail(
+                "anybody who reaches a proxy gets in without a password: \(first)", detail: access.passwordlessRules.joined(separator: "\n")
+            )
+        },
+        check(
+            "hba_loaded", .error, asks: "the access rules that this node should have are in force",
+            hint: "correct the file and reload PostgreSQL, or run `pgbastion hba set --file FILE`"
+        ) { access in
+            access.problem.map { .fail($0) } ?? .ok("they are in force")
+        },
+        check(
+            "hba_match", .warning, asks: "pg_hba.conf and pg_ident.conf have the same rules on every node",
+            hint: "see `pgbastion hba diff`; `pgbastion hba set --file FILE` gives all nodes the same rules"
+        ) { access in
+            let others: String = access.differingNodes.map(\.rawValue).joined(separator: ", ")
+            return others.isEmpty ? .ok("no node has other rules") : .fail("pg_hba.conf or pg_ident.conf has other rules on \(others)")
+        },
+    ]
+
+    private static func check(
+        _ name: String, _ severity: DiagnosisCheck.Severity, asks: String, hint: String,
+        judge: @escaping @Sendable (AccessDiagnosis) -> DiagnosisVerdict
+    ) -> DiagnosisCheck {
+        DiagnosisCheck("security", name, severity, needs: .daemon, topics: [.machine], asks: asks, hint: hint) { subject in
+            subject.diagnosis?.access.map(judge) ?? .skipped("this node has no access rules, or runs an older version")
+        }
+    }
+}

@@ -1,0 +1,67 @@
+import AccessRules
+import ClusterModel
+
+/// The access rules and the service roles' passwords of one server, for the daemon.
+package final class ServerAccessControl: Sendable {
+    private let input: PostgresSettingsInput
+    private let worker: ServerWorker
+    private let watch: AccessWatch
+    private let reader: CredentialReader
+    /// Why the cluster's rules could not be put in force the last time.
+    private let failure: LiveValue<String?> = LiveValue(nil)
+
+    init(input: PostgresSettingsInput, worker: ServerWorker, watch: AccessWatch) {
+        self.input = input
+        self.worker = worker
+        self.watch = watch
+        reader = CredentialReader(input: input)
+    }
+
+    /// As of the latest health check; nil if there are no rules yet, or none that can be read.
+    package var current: LocalAccess? { watch.current }
+
+    package var facts: AccessFacts? {
+        guard let problem = failure.value else { return watch.facts }
+        var facts: AccessFacts = watch.facts ?? AccessFacts()
+        facts.problem = problem
+        return facts
+    }
+
+    /// Puts the order in force, and keeps it for every later start and clone. Waits for a running action.
+    package func keep(_ order: AccessOrder) async throws(BastionError) {
+        do throws(BastionError) {
+            try await worker.keepAccessRules(order)
+            failure.value = nil
+        } catch {
+            // A server that is starting or stopping is not a problem of the rules.
+            if error.code != .unavailable { failure.value = error.message }
+            throw error
+        }
+    }
+
+    /// See `AccessRuleInstaller.firstRules`.
+    package func firstRules() async throws(BastionError) -> AccessText { try await worker.firstAccessRules() }
+
+    /// - Parameter asksServer: PostgreSQL checks `text` too, if it runs.
+    /// - Throws: `invalidConfiguration` if `text` would not load here.
+    package func compare(with text: AccessText?, asksServer: Bool) async throws(BastionError) -> RuleComparison {
+        var comparison: RuleComparison = RuleComparison(
+            present: current?.lines, wanted: nil, isManaged: input.managesHBA, problem: facts?.problem)
+        guard let text, let version = DataDirectory.version(input.dataDirectory) else { return comparison }
+        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: ConfigurationLayout(input, major: version.major))
+        comparison.wanted = try files.lines(of: text).redacted
+        if asksServer { try await worker.checkAccessRules(text) }
+        return comparison
+    }
+
+    /// - Returns: nil if the server did not answer within 2 s.
+    package func credentials(of role: String) async -> RoleCredentials? { await reader.credentials(of: role) }
+
+    /// Takes rotated passwords over. On the primary it also changes the roles.
+    package func adopt(rotated: PostgresSecrets) async throws(BastionError) { try await worker.adopt(rotated: rotated) }
+
+    /// Terminates the service roles' sessions, except those that stream through one of these slots.
+    package func terminateServiceSessions(sparingSlots slots: [String]) async throws(BastionError) {
+        try await worker.roles.terminateSessions(sparingSlots: slots)
+    }
+}

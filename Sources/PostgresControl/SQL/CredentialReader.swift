@@ -1,0 +1,42 @@
+import AccessRules
+import ClusterModel
+import Synchronization
+
+/// Looks roles up for the proxies, on a connection of its own that no action or health check waits for.
+final class CredentialReader: Sendable {
+    private static let timeout: Duration = .seconds(2)
+    /// Limit: lookups that wait for the connection.
+    private static let maximumWaiting: Int = 1024
+
+    /// One row for each role that `$1` is a member of. The cast truncates the name as PostgreSQL does at login.
+    private static let statement: String = """
+        WITH RECURSIVE own AS (SELECT oid FROM pg_catalog.pg_authid WHERE rolname = $1::pg_catalog.text::pg_catalog.name),
+          roles(oid) AS (SELECT oid FROM own UNION SELECT m.roleid FROM pg_catalog.pg_auth_members m JOIN roles r ON m.member = r.oid)
+        SELECT a.rolname, CASE WHEN own.oid = a.oid THEN a.rolpassword END, own.oid = a.oid AND a.rolvaliduntil < pg_catalog.now()
+        FROM roles JOIN pg_catalog.pg_authid a USING (oid), own
+        """
+
+    private let session: SQLSession
+    private let waiting: Atomic<Int> = Atomic(0)
+
+    init(input: PostgresSettingsInput) {
+        session = SQLSession(label: "credentials") { LocalConnection.parameters(input, timeout: CredentialReader.timeout) }
+    }
+
+    /// - Returns: nil if the server did not answer within 2 s.
+    func credentials(of role: String) async -> RoleCredentials? {
+        // libpq would cut the name at a zero byte, and look up another role.
+        guard !role.utf8.contains(0) else { return RoleCredentials(secret: nil, isExpired: false, memberOf: []) }
+        let deadline: Deadline = .after(CredentialReader.timeout)
+        defer { waiting.subtract(1, ordering: .relaxed) }
+        guard waiting.add(1, ordering: .relaxed).newValue <= CredentialReader.maximumWaiting else { return nil }
+        do {
+            let rows: [[String?]] = try await session.run(statement: CredentialReader.statement, value: role, by: deadline).rows
+            return RoleCredentials(
+                secret: rows.compactMap { $0[1] }.first.map { Secret($0) }, isExpired: rows.contains { $0[2] == "t" },
+                memberOf: Set(rows.compactMap { $0[0] }))
+        } catch {
+            return nil
+        }
+    }
+}

@@ -1,0 +1,166 @@
+import AccessRules
+import ClusterModel
+import Digests
+
+/// A server's rules in force, as its node gives them to the other members.
+package struct PublishedAccess: Sendable, Hashable, Codable {
+    /// `AccessFacts.digest`
+    package var digest: String
+    package var access: ServerAccess
+}
+
+/// What is in force on this node's server.
+package struct LocalAccess: Sendable, Hashable, Codable {
+    package var published: PublishedAccess
+    /// The operator's records, without passwords.
+    package var lines: RuleLines
+    /// Set if the server's configuration names a certificate that is neither pgbastion's nor Debian's snakeoil.
+    package var certificate: ServerCertificate?
+}
+
+/// Reads the access rules whenever the server has read them: at a start and at a reload. PostgreSQL keeps its old rules if the new file
+/// has an error, and so does this.
+final class AccessWatch: Sendable {
+    private struct State: Sendable {
+        var current: LocalAccess?
+        var problem: String?
+        /// What the last reading was made for.
+        var occasion: Occasion?
+        var hbaFile: String?
+    }
+
+    private enum Occasion: Sendable, Equatable {
+        case reload(at: String)
+        case stopped([FileStamp?])
+    }
+
+    private let input: PostgresSettingsInput
+    /// Changed only by the health check, which runs once at a time.
+    private let state: LiveValue<State> = LiveValue(State())
+
+    init(input: PostgresSettingsInput) { self.input = input }
+
+    var current: LocalAccess? { state.value.current }
+
+    var facts: AccessFacts? {
+        let state: State = state.value
+        guard state.current != nil || state.problem != nil else { return nil }
+        return AccessFacts(digest: state.current?.published.digest, rulesDigest: state.current?.lines.digest, problem: state.problem)
+    }
+
+    /// For a daemon that starts while the file has an error.
+    private var lastGoodFile: String { input.ownDirectory + "/access-rules-in-force.json" }
+
+    /// The rules of a running server.
+    ///
+    /// - Parameter readAt: When it last read its files.
+    func update(
+        readAt: String, offersTLS: Bool, version: PostgresVersion, session: SQLSession, isolation: isolated (any Actor)? = #isolation
+    ) async {
+        guard state.value.occasion != .reload(at: readAt) else { return }
+        let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
+        let stamp: FileStamp? = FileStamp(layout.hbaFile)
+        var found: Result<LocalAccess, BastionError> = read(layout: layout, offersTLS: offersTLS)
+        if case .success(let new) = found, new.published.access.rules != current?.published.access.rules {
+            do {
+                let tables: [SQLTable] = try await session.run(AccessErrors.hbaQuery, within: .milliseconds(500))
+                if let error = AccessErrors.first(in: tables) { found = .failure(error) }
+            } catch {
+                // This must not fail the health check. The next one asks again.
+                return
+            }
+        }
+        // A file that is only being checked, or was just replaced, is not what the server has loaded.
+        guard !AccessRuleFiles(input: input, layout: layout).isInTrial, FileStamp(layout.hbaFile) == stamp else { return }
+        record(found, for: .reload(at: readAt), layout: layout)
+    }
+
+    /// The rules that a stopped server will start with, so that the proxies know them before it can be routed to.
+    func updateStopped(version: PostgresVersion) {
+        let known: State = state.value
+        if let file = known.hbaFile, known.occasion == stoppedOccasion(hbaFile: file) { return }
+        let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
+        guard DurableFiles.exists(layout.hbaFile) else { return }
+        let occasion: Occasion = stoppedOccasion(hbaFile: layout.hbaFile)
+        record(read(layout: layout, offersTLS: nil), for: occasion, layout: layout)
+    }
+
+    private func stoppedOccasion(hbaFile: String) -> Occasion { .stopped([FileStamp(hbaFile), FileStamp(input.settingsFile)]) }
+
+    private func record(_ found: Result<LocalAccess, BastionError>, for occasion: Occasion, layout: ConfigurationLayout) {
+        var next: State = State(current: current, occasion: occasion, hbaFile: layout.hbaFile)
+        do throws(BastionError) {
+            switch found {
+            case .success(let new):
+                let hasChanged: Bool = new != next.current
+                next.current = new
+                if hasChanged { try DurableFiles.write(try OwnJSON.encode(new, lastGoodFile), to: lastGoodFile, lasting: false) }
+            case .failure(let error):
+                next.problem = error.message
+                guard next.current == nil, let text = try DurableFiles.read(lastGoodFile) else { break }
+                next.current = try OwnJSON.decode(LocalAccess.self, text, lastGoodFile)
+            }
+        } catch {
+            // Without that file, a restarted daemon has no rules until `pg_hba.conf` is corrected, and says why.
+        }
+        state.value = next
+    }
+
+    /// - Parameter offersTLS: nil: as the configuration says.
+    private func read(layout: ConfigurationLayout, offersTLS: Bool?) -> Result<LocalAccess, BastionError> {
+        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
+        let context: AuthContext = files.context
+        do throws(BastionError) {
+            guard let text = try DurableFiles.read(layout.hbaFile) else {
+                throw BastionError(.notFound, "\"\(layout.hbaFile)\" is missing")
+            }
+            let rules: [AccessRule] = try HBAParser.rules(text: text, path: layout.hbaFile, context: context)
+            let own: AccessText = try files.operatorText()
+            let lines: RuleLines = RuleLines(
+                hba: try AuthFile(text: own.hba, path: layout.hbaFile, context: context).canonicalLines,
+                ident: identLines(text: own.ident ?? "", path: layout.identFile, context: context))
+            let (tls, certificate): (ServerTLS, ServerCertificate?) = encryption(layout: layout, isOn: offersTLS)
+            let access: ServerAccess = ServerAccess(rules: rules, tls: tls)
+            // A renewed certificate has the same path.
+            let issue: String = certificate.map { "\($0) \(String(describing: FileStamp($0.certificate)))" } ?? ""
+            let digest: String = String(SHA256.hex(try OwnJSON.encode(access, layout.hbaFile) + issue).prefix(16))
+            return .success(
+                LocalAccess(published: PublishedAccess(digest: digest, access: access), lines: lines.redacted, certificate: certificate))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    /// An error in `pg_ident.conf` does not keep PostgreSQL from loading `pg_hba.conf`. The readiness check reports it.
+    private func identLines(text: String, path: String, context: AuthContext) -> [String] {
+        do throws(BastionError) { return try AuthFile(text: text, path: path, context: context).canonicalLines } catch { return [] }
+    }
+
+    private func encryption(layout: ConfigurationLayout, isOn: Bool?) -> (ServerTLS, ServerCertificate?) {
+        let entries: [OperatorSettings.Entry] = [layout.configFile, input.settingsFile, input.dataDirectory + "/postgresql.auto.conf"]
+            .flatMap { OperatorSettings.entries(of: SettingsApplier.encryptionNames, in: $0) }
+        func value(_ name: String) -> String? { entries.last { $0.name == name }?.value }
+        func path(_ name: String) -> String { name.hasPrefix("/") ? name : input.dataDirectory + "/" + name }
+        guard isOn ?? ["on", "true", "yes", "1"].contains(value("ssl")?.lowercased() ?? "") else { return (.off, nil) }
+        let own: ServerCertificate = ServerCertificate(
+            certificate: path(value("ssl_cert_file") ?? "server.crt"), key: path(value("ssl_key_file") ?? "server.key"))
+        guard own.certificate != input.certificate?.certificate else { return (.clusterCertificate, nil) }
+        return (.customCertificate, own.certificate.hasSuffix("/ssl-cert-snakeoil.pem") ? nil : own)
+    }
+}
+
+/// PostgreSQL's own judgement of the files on disk.
+enum AccessErrors {
+    /// A rule that can never match, such as `hostssl` without TLS, has an error text too, but it has a type and is loaded.
+    static let hbaQuery: String = "SELECT 'pg_hba.conf', error FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL"
+
+    static func query(version: PostgresVersion) -> String {
+        hbaQuery + (version.major >= 15 ? "; SELECT 'pg_ident.conf', error FROM pg_ident_file_mappings WHERE error IS NOT NULL" : "")
+    }
+
+    static func first(in tables: [SQLTable]) -> BastionError? {
+        tables.flatMap(\.rows).first.map { row in
+            BastionError(.invalidConfiguration, "PostgreSQL rejects \(row[0] ?? ""): \(AuthRedaction.redacted(row[1] ?? ""))")
+        }
+    }
+}
