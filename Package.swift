@@ -147,6 +147,8 @@ let package = Package(
         .target(
             name: "PostgresTestKit", dependencies: ["ClusterModel", "CLibPQ", "CLinux"],
             path: "Tests/Support/PostgresTestKit", swiftSettings: strict),
+        .target(
+            name: "AccessRulesKit", dependencies: ["AccessRules", "RaftCore"], path: "Tests/Support/AccessRulesKit", swiftSettings: strict),
         .target(name: "Stories", path: "Tests/Support/Stories", swiftSettings: strict),
         .target(name: "Waiting", path: "Tests/Support/Waiting", swiftSettings: strict),
         .target(
@@ -161,7 +163,8 @@ let package = Package(
         .testTarget(
             name: "NodeCoreTests", dependencies: ["NodeCore", "FailoverCore", "RaftCore", "ClusterModel"],
             swiftSettings: quick),
-        .testTarget(name: "AccessRulesTests", dependencies: ["AccessRules", "ClusterModel", "RaftCore"], swiftSettings: quick),
+        .testTarget(
+            name: "AccessRulesTests", dependencies: ["AccessRules", "AccessRulesKit", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(name: "DataCoreTests", dependencies: ["DataCore", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(
             name: "RaftIOTests", dependencies: ["RaftIO", "RaftCore", "ClusterModel", "CLinux", "LinKV", "Waiting"],
@@ -175,7 +178,7 @@ let package = Package(
         .testTarget(name: "RaftStepTests", dependencies: ["RaftStep", "RaftCore", "ClusterModel"], swiftSettings: quick),
         .testTarget(
             name: "PostgresControlTests",
-            dependencies: ["PostgresControl", "PostgresTestKit", "ClusterModel", "Secrecy", "Waiting", "AccessRules", "RaftCore"],
+            dependencies: ["PostgresControl", "PostgresTestKit", "ClusterModel", "Secrecy", "Waiting", "AccessRules", "AccessRulesKit"],
             swiftSettings: quick),
         .testTarget(
             name: "GuardTests", dependencies: ["Guard", "ClusterModel", "FailoverCore", "PostgresTestKit", "RaftCore", "Waiting"],
@@ -201,7 +204,7 @@ let package = Package(
             name: "BastionTests",
             dependencies: [
                 "Bastion", "FailoverCore", "ClusterModel", "BackupArchive", "Guard", "NodeCore", "Operations", "RaftCore", "RaftIO",
-                "Secrecy",
+                "Secrecy", "AccessRules",
             ],
             swiftSettings: quick),
         .testTarget(

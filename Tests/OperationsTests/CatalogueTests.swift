@@ -35,6 +35,7 @@ import Testing
                 "pgconfig.unset", "pgconfig.diff", "pgconfig.pending-restart", "state.export", "audit.list", "audit.verify",
                 "vip.status", "vip.reassert", "upgrade-check", "upgrade.finalize", "doctor", "config.diff", "config.reload", "token.create",
                 "token.list", "token.rotate", "token.revoke",
+                "hba.show", "hba.diff", "hba.test", "hba.set", "hba.unset", "hba.refusals", "hba.enforce", "secrets.rotate",
             ])
     }
 
@@ -82,6 +83,7 @@ import Testing
         let inputs = [
             "peer.show": #"{"name":"node2"}"#, "directive.show": #"{"id":"d-17"}"#,
             "wait": #"{"conditions":["leader"]}"#, "op.show": #"{"id":"op-48231"}"#, "op.wait": #"{"id":"op-48231"}"#,
+            "hba.test": #"{"user":"shop","address":"10.0.9.50"}"#,
         ]
         for operation in Catalogue.operations where operation.definition.risk == .reads {
             let name = operation.definition.name
@@ -107,7 +109,7 @@ import Testing
             "node.tag": #"{"node":"node3","tags":["nofailover=true"]}"#,
             "pgconfig.set": #"{"settings":["work_mem=64MB"]}"#, "pgconfig.unset": #"{"names":["work_mem"]}"#,
             "token.create": #"{"name":"new","role":"read"}"#, "token.rotate": #"{"name":"deploy"}"#,
-            "token.revoke": #"{"name":"deploy"}"#,
+            "token.revoke": #"{"name":"deploy"}"#, "hba.set": #"{"rules":"host all all all md5"}"#,
         ]
         for operation in Catalogue.operations where operation.definition.risk != .reads {
             let name = operation.definition.name

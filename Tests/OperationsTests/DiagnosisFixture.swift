@@ -120,6 +120,12 @@ extension BrokenFact {
         },
         .facts("postgres.dsn") { $0.postgres?.connection = .unreachable("connection refused") },
         .facts("postgres.hba") { $0.postgres?.connection = .refused(state: "28000", message: "no pg_hba.conf entry for host") },
+        .facts("security.hba_exposed") {
+            $0.access?.isEnforced = false
+            $0.access?.passwordlessRules = ["pg_hba.conf:9: host all all 10.0.1.0/24 trust"]
+        },
+        .facts("security.hba_loaded") { $0.access?.problem = "invalid authentication method \"md6\"" },
+        .facts("security.hba_match") { $0.access?.differingNodes = [DiagnosisFixture.node2] },
         .facts("postgres.roles") { $0.postgres?.missingRoles = ["replicator"] },
         .facts("postgres.system_identifier") { $0.postgres?.facts?.control?.systemIdentifier = 1 },
         .facts("postgres.timeline") { $0.postgres?.facts?.server?.timeline = TimelineID(4) },

@@ -47,7 +47,7 @@ extension ScenarioTests {
                 .replacing("host=\(sandbox.layout.runDirectory(node)) host=", with: "host=")
             let hba = sandbox.layout.dataDirectory(node) + "/pg_hba.conf"
             let added = Shell.run(
-                "sed -i '1i host all stranger 127.0.0.1/32 reject' '\(hba)' && kill -HUP $(head -1 '\(sandbox.layout.dataDirectory(node))/postmaster.pid')"
+                "sed -i '1i host all stranger all reject' '\(hba)' && kill -HUP $(head -1 '\(sandbox.layout.dataDirectory(node))/postmaster.pid')"
             )
             try hold(added.status == 0, "\(added)")
             try await restarted(node, of: sandbox, with: rejected)

@@ -31,6 +31,7 @@ package enum ExampleDiagnosis {
         facts.vip.interfaceExists = true
         facts.postgres = postgres
         facts.raft = raft
+        facts.access = AccessDiagnosis(isEnforced: true)
         facts.peers = names.filter { $0 != name }.map { other in
             var dial = PeerDial(name: other, address: "\(other):8300")
             dial.isProven = true

@@ -1,0 +1,133 @@
+import AccessRulesKit
+import ClusterModel
+import FoundationEssentials
+import Testing
+
+@testable import AccessRules
+
+@Suite struct VerdictTests {
+    private static let member: String = "10.0.1.2"
+    private static let loopbackLines: String = """
+        local all all peer
+        host all all 127.0.0.1/32 scram-sha-256
+        host all all ::1/128 scram-sha-256
+        host replication all 127.0.0.1/32 scram-sha-256
+        host replication all ::1/128 scram-sha-256
+
+        """
+
+    /// The file as a node of an enforcing cluster writes it, without the members' lines for the service roles.
+    private func server(_ text: String) throws -> ServerAccess {
+        let block: [String] = ManagedBlock.derivedLines(
+            for: try HBAParser.rules(text: text, path: "", context: AuthContext()), replicationUser: "replicator", rewindUser: "rewind",
+            proxies: [Self.member])
+        return try ServerAccess(text: ManagedBlock.text(block: block, operatorText: text), tls: .clusterCertificate)
+    }
+
+    private func attempt(_ user: String, from address: String, database: String = "shop") throws -> LoginAttempt {
+        LoginAttempt(
+            address: try #require(IPHost(address)), isEncrypted: true, database: database, user: user,
+            isPhysicalReplication: database.isEmpty)
+    }
+
+    private func rule(of verdict: AccessVerdict) -> AccessRule? { if case .admit(let rule) = verdict { rule } else { nil } }
+
+    @Test func `memberships and host names are asked for only when the first undecided rule needs them`() throws {
+        let access: ServerAccess = try server("host other +staff .x trust\nhost all bob .Example.com md5\nhost all +staff all reject\n")
+        var bob: LoginAttempt = try attempt("bob", from: "10.0.9.50")
+        #expect(access.verdict(for: try attempt("alice", from: "10.0.9.50")) == .needsRoleMemberships)
+        #expect(access.verdict(for: bob) == .needsHostName)
+        bob.hostName = "app.example.COM"
+        #expect(rule(of: access.verdict(for: bob))?.method == "md5")
+        bob.hostName = ""
+        bob.memberOf = ["bob", "staff"]
+        let message: String = #"pg_hba.conf rejects connection for host "10.0.9.50", user "bob", database "shop", SSL encryption"#
+        #expect(access.verdict(for: bob) == .refuse(message: message))
+    }
+
+    @Test func `a long name is cut as PostgreSQL cuts it, and an expression that cannot be evaluated refuses`() throws {
+        let name: String = String(repeating: "a", count: 63)
+        let access: ServerAccess = try server("host all \(name) all reject\nhost odd \"/(a)\\1\" all reject\nhost all all all trust\n")
+        #expect(rule(of: access.verdict(for: try attempt(name + "x", from: "10.0.9.50"))) == nil)
+        #expect(rule(of: access.verdict(for: try attempt("bob", from: "10.0.9.50", database: "odd"))) == nil)
+        #expect(rule(of: access.verdict(for: try attempt("bob", from: "10.0.9.50"))) != nil)
+    }
+
+    @Test func `rules and credentials survive encoding, and no description shows the secret`() throws {
+        let access: ServerAccess = try server("hostssl /^s +staff samenet cert map=m\n")
+        #expect(try JSONDecoder().decode(ServerAccess.self, from: try JSONEncoder().encode(access)) == access && access.needsPassThrough)
+        let credentials: RoleCredentials = RoleCredentials(secret: Secret("hunter2"), isExpired: true, memberOf: ["a"])
+        #expect(try JSONDecoder().decode(RoleCredentials.self, from: try JSONEncoder().encode(credentials)) == credentials)
+        #expect(!"\(credentials)".contains("hunter2"))
+    }
+
+    @Test(arguments: ["host all all all scram-sha-256", "hostssl shop shop 0.0.0.0/0 md5\nhost all all all scram-sha-256"])
+    func `the proxies need no lines where addresses make no difference`(rules: String) throws {
+        #expect(!(try server(Self.loopbackLines + rules).rules.contains { $0.origin == .proxy }))
+    }
+
+    @Test func `the proxies get neither loopback's trust nor trust that an earlier rule takes away`() throws {
+        let access: ServerAccess = try server(
+            "host all all 127.0.0.1/32 trust\nhost all postgres all scram-sha-256\nhost all eve 10.0.0.0/8 reject\nhost all all 10.0.9.0/24 trust"
+        )
+        let methods: [String?] = try ["postgres", "eve", "bob", "replicator", "rewind"].map {
+            rule(of: access.serverVerdict(for: try attempt($0, from: Self.member)))?.method
+        }
+        #expect(methods == ["scram-sha-256", nil, "trust", nil, nil])
+        #expect(access.passwordlessRules(matching: [Self.member]).isEmpty && access.passwordlessRules(matching: ["10.0.9.1"]).count == 1)
+    }
+
+    @Test func `an external method is copied with its options, and loopback's password does not replace it`() throws {
+        let access: ServerAccess = try server(Self.loopbackLines + "host all all 10.0.9.0/24 ldap ldapserver=x ldapprefix=\"cn= \"")
+        #expect(rule(of: access.serverVerdict(for: try attempt("bob", from: Self.member)))?.options == ["ldapserver=x", "ldapprefix=cn= "])
+    }
+
+    @Test func `the service roles get in only where a rule is meant for them`() throws {
+        let access: ServerAccess = try server(
+            Self.loopbackLines + "host replication all 10.0.2.0/24 md5\nhost shop rewind 10.0.3.0/24 md5\nhost all all all scram-sha-256")
+        func method(_ user: String, _ address: String, _ database: String) throws -> String? {
+            rule(of: access.verdict(for: try attempt(user, from: address, database: database)))?.method
+        }
+        #expect(try [method("rewind", "10.0.1.4", "shop"), method("replicator", "10.0.1.4", "shop")] == [nil, nil])
+        #expect(try [method("replicator", "10.0.1.4", ""), method("replicator", "10.0.2.1", "")] == [nil, "md5"])
+        #expect(try [method("rewind", "10.0.2.1", "shop"), method("rewind", "10.0.3.1", "shop")] == ["scram-sha-256", "md5"])
+    }
+
+    @Test(arguments: [
+        ("hostssl all all all cert", true), ("hostssl shop all 10.0.9.0/24 cert map=m\nhost all admin 10.0.9.0/24 md5", true),
+        ("host all bob 10.0.9.0/24 reject\nhostssl all all 10.0.9.0/24 cert", true), ("hostssl all all 10.0.8.0/24 cert", false),
+        ("host all all 10.0.1.0/24 trust\nhostssl all all all cert", false), ("hostgssenc all all all gss", true),
+    ])
+    func `a session passes uninspected only if the proxy's address gets no more than the client's`(rules: String, passes: Bool) throws {
+        let (client, proxy): (IPHost, IPHost) = (try #require(IPHost("10.0.9.50")), try #require(IPHost(Self.member)))
+        #expect(try server(Self.loopbackLines + rules).admitsUninspected(client: client, proxy: proxy) == passes)
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func `whoever is admitted directly is admitted from a member's address, by a method that is no stronger`(seed: UInt64) throws {
+        var generator: RuleGenerator = RuleGenerator(
+            seed: seed, addresses: ["all", "all", "0.0.0.0/0", "10.0.0.0/16", "10.0.1.0/24", "10.0.9.0/24", "10.0.9.50/32", "fd00::/8"])
+        generator.methods += ["ldap ldapserver=a", "pam", "ident"]
+        let member: IPHost = try #require(IPHost(Self.member))
+        var admitted: Int = 0
+        for _ in 0..<150 {
+            let text: String = generator.file()
+            let access: ServerAccess = try server(text)
+            for client in ["10.0.9.50", "10.0.9.51", "10.0.1.7", "192.168.0.1", "fd00::1"].compactMap({ IPHost($0) }) {
+                let passes: Bool = access.admitsUninspected(client: client, proxy: member)
+                for direct in [true, false].flatMap({ RuleGenerator.attempts(from: client, isEncrypted: $0) }) {
+                    var proxied: LoginAttempt = direct
+                    proxied.address = member
+                    let own: AccessRule? = rule(of: access.verdict(for: direct))
+                    let asked: AccessRule? = rule(of: access.serverVerdict(for: proxied))
+                    if let own, own.strength < .external {
+                        admitted += 1
+                        try #require(asked?.strength ?? .reject <= own.strength, "\(direct)\n\(text)")
+                    }
+                    if passes, direct.isEncrypted, let asked { try #require(own.map(asked.demandsAsMuch) == true, "\(direct)\n\(text)") }
+                }
+            }
+        }
+        #expect(admitted > 1000)
+    }
+}
