@@ -24,6 +24,7 @@ package struct BastionNode: Sendable {
     private(set) var provenPeers: [MemberID] = []
     var proxyReport: ProxyReport?
     private(set) var offeredAuthority: AuthorityOffer?
+    private(set) var offeredSecrets: SecretsOffer?
 
     // Components: each owns its state, and none knows the node.
     let replay: LogReplay
@@ -171,6 +172,7 @@ package struct BastionNode: Sendable {
         case .proxyReported(let report): proxyReport = report
         case .peersProven(let members): provenPeers = members.sorted()
         case .authorityOffered(let offer): offeredAuthority = offer
+        case .secretsOffered(let offer): offeredSecrets = offer
         case .hookAnswered(let token, let refusal): hooks.recordAnswer(token: token, refusal: refusal)
         case .effectFinished(let id, let outcome):
             guard let action = actions.finish(id: id) else { return }

@@ -25,6 +25,7 @@ extension Daemon {
         try transport.start()
         try proxy.start()
         address?.start()
+        access.start()
         driver.start()
         let watching = Task { await memberWatch.run() }
         defer { watching.cancel() }
@@ -174,6 +175,7 @@ extension Daemon {
         _ = await serving.value
         observing.cancel()
         proxy.supervisor.stop(departure)
+        access.stop()
         driver.stop()
         await transport.stop()
         guardLink?.stop()

@@ -66,6 +66,7 @@ struct ReportKey: Hashable, Sendable {
     private var isStopping: Bool
     private var address: VirtualAddressView?
     private var proxy: ProxyReport?
+    private var access: String?
 
     init(_ r: NodeReport) {
         guardState = r.guardStatus?.state
@@ -91,5 +92,6 @@ struct ReportKey: Hashable, Sendable {
         isStopping = r.isStopping
         address = r.address
         proxy = r.proxy
+        access = r.facts?.access?.digest
     }
 }
