@@ -1,6 +1,7 @@
 import AccessRules
 import ClusterModel
 import ConfigFiles
+import Dispatch
 import FoundationEssentials
 import Glibc
 import Guard
@@ -15,15 +16,16 @@ final class ProxyAdapter: Sendable {
     let supervisor: ProxySupervisor
     private let live: LiveSettings
     private let access: AccessDirectory
-    private let submit: @Sendable (NodeInput) -> Void
-    /// What the proxy was last told to show, so that it reads its certificates again only for a reason.
-    private let identity: Mutex<TLSContext.Identity?> = Mutex(nil)
+    private let reporter: ProxyReporter
+    /// Reading certificate files may block, which the core's event loop must not.
+    private let queue: DispatchQueue = DispatchQueue(label: "pgbastion.proxy.settings")
 
     init(
         live: LiveSettings, program: String, access: AccessDirectory, metrics: NodeMetrics, submit: @escaping @Sendable (NodeInput) -> Void,
         log: @escaping @Sendable (NodeEvent) -> Void
     ) {
-        (self.live, self.access, self.submit) = (live, access, submit)
+        let reporter: ProxyReporter = ProxyReporter(submit: submit)
+        (self.live, self.access, self.reporter) = (live, access, reporter)
         let node: NodeConfiguration.Node = live.configuration.node
         let services: ProxySupervisor.Services = ProxySupervisor.Services(
             spawn: { socketPath in
@@ -40,8 +42,7 @@ final class ProxyAdapter: Sendable {
                 metrics.note(event, count: count)
                 switch event {
                 case .refused(let refusal): access.note(refusal, count: count)
-                case .reached(let stage):
-                    submit(.proxyReported(ProxyReport(stage: stage, movesSessions: live.configuration.proxy.movesSessions)))
+                case .reached(let stage): reporter.update { $0.stage = stage }
                 case .notMoved(let reason):
                     log(NodeEvent(.warning, "proxy.sessions_not_moved", "sessions could not move: \(reason)", ["sessions": "\(count)"]))
                 case .certificateUnusable(let reason):
@@ -57,20 +58,22 @@ final class ProxyAdapter: Sendable {
 
     func start() throws(BastionError) {
         try live.configuration.checkProxyCertificate()
-        configure()
+        queue.sync(execute: sendSettings)
         access.onChange { [self] servers in
-            if identity.withLock({ $0 }) != settings.tlsFiles?.identity { configure() }
             supervisor.setAccess(servers)
+            // The local server's certificate may be another one.
+            configure()
         }
         try supervisor.start()
     }
 
-    /// After a reload, and after the node's certificate has changed.
-    func configure() {
+    /// After a reload, and after a certificate has changed.
+    func configure() { queue.async(execute: sendSettings) }
+
+    @Sendable private func sendSettings() {
         let settings: ProxySettings = settings
-        identity.withLock { $0 = settings.tlsFiles?.identity }
         supervisor.configure(settings)
-        submit(.proxyReported(ProxyReport(stage: nil, movesSessions: settings.movesSessions)))
+        reporter.update { $0.movesSessions = settings.movesSessions }
     }
 
     /// Clients that verified the server's own certificate before TLS ended at the proxy keep seeing it.
@@ -108,6 +111,21 @@ final class ProxyAdapter: Sendable {
         var status: stat = stat()
         stat("/proc/self/exe", &status)
         return "\(BuildInformation.version) \(status.st_size) \(status.st_mtim.tv_sec)"
+    }
+}
+
+/// Tells the core each change of the node's `ProxyReport`, in order.
+private final class ProxyReporter: Sendable {
+    private let report: Mutex<ProxyReport> = Mutex(ProxyReport(stage: nil, movesSessions: false))
+    private let submit: @Sendable (NodeInput) -> Void
+
+    init(submit: @escaping @Sendable (NodeInput) -> Void) { self.submit = submit }
+
+    func update(_ change: (inout ProxyReport) -> Void) {
+        report.withLock { report in
+            change(&report)
+            submit(.proxyReported(report))
+        }
     }
 }
 
