@@ -70,7 +70,7 @@ extension ScenarioTests.ThreeNodes {
             try await siege.lasts(.seconds(4), crowd) { $0.reached == count && siege.accepted >= count }
             let census = crowd.census()
             Report.line(
-                "proxy, \(count) clients: \(census); the proxy accepted \(siege.accepted), the daemon held \(siege.mostFiles) at once; \(siege)"
+                "proxy, \(count) clients: \(census); the proxy accepted \(siege.accepted); \(siege)"
             )
             try hold(census.all == count && census.missing == 0 && census.failed.isEmpty, "not all got in: \(census)")
             try siege.held()
