@@ -48,8 +48,6 @@ package struct AuthFile: Sendable {
     private static let maximumBytes: Int = 16 << 20
 
     private(set) var records: [Record] = []
-    /// Whether the text refers to other files.
-    package private(set) var hasIncludes: Bool = false
     private let context: AuthContext
     private var bytesRead: Int = 0
 
@@ -154,10 +152,8 @@ package struct AuthFile: Sendable {
         switch record.fields[0][0].text {
         case "include": return try include(name, from: record, depth: depth)
         case "include_if_exists":
-            hasIncludes = true
             return context.read(AuthFile.path(of: name, beside: record.path)) == nil ? [] : try include(name, from: record, depth: depth)
         case "include_dir":
-            hasIncludes = true
             guard !name.isEmpty, let names = context.list(AuthFile.path(of: name, beside: record.path)) else {
                 throw record.problem("could not open directory \"\(name)\"")
             }
@@ -172,7 +168,6 @@ package struct AuthFile: Sendable {
     }
 
     private mutating func include(_ name: String, from record: Record, depth: Int) throws(BastionError) -> [Record] {
-        hasIncludes = true
         let path: String = AuthFile.path(of: name, beside: record.path)
         guard depth < AuthFile.maximumDepth else { throw record.problem("could not open file \"\(path)\": maximum nesting depth exceeded") }
         guard let text = context.read(path) else { throw record.problem("could not open file \"\(path)\"") }

@@ -68,7 +68,8 @@ import Testing
 
     @Test func `the proxies get neither loopback's trust nor trust that an earlier rule takes away`() throws {
         let access: ServerAccess = try server(
-            "host all all 127.0.0.1/32 trust\nhost all postgres all scram-sha-256\nhost all eve 10.0.0.0/8 reject\nhost all all 10.0.9.0/24 trust"
+            "host all all 127.0.0.1/32 trust\nhost all postgres all scram-sha-256\n"
+                + "host all eve 10.0.0.0/8 reject\nhost all all 10.0.9.0/24 trust"
         )
         let methods: [String?] = try ["postgres", "eve", "bob", "replicator", "rewind"].map {
             rule(of: access.serverVerdict(for: try attempt($0, from: Self.member)))?.method

@@ -158,9 +158,12 @@ enum AccessErrors {
         hbaQuery + (version.major >= 15 ? "; SELECT 'pg_ident.conf', error FROM pg_ident_file_mappings WHERE error IS NOT NULL" : "")
     }
 
+    /// Safety: a value from the file may be a password. It follows a colon, or is quoted in "could not parse".
     static func first(in tables: [SQLTable]) -> BastionError? {
         tables.flatMap(\.rows).first.map { row in
-            BastionError(.invalidConfiguration, "PostgreSQL rejects \(row[0] ?? ""): \(AuthRedaction.redacted(row[1] ?? ""))")
+            let text: String = row[1] ?? ""
+            let reason: Substring = text.prefix { $0 != ":" && ($0 != "\"" || !text.hasPrefix("could not parse")) }
+            return BastionError(.invalidConfiguration, "PostgreSQL rejects \(row[0] ?? ""): \(reason)")
         }
     }
 }

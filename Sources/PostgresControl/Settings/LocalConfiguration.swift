@@ -67,7 +67,7 @@ struct LocalConfiguration: Sendable {
     private func derivedRules(from hba: String, files: AccessRuleFiles) -> [String] {
         let rules: [AccessRule]
         // PostgreSQL does not load such a file either, and `AccessWatch` reports why.
-        do throws(BastionError) { rules = try HBAParser.rules(text: hba, path: layout.hbaFile, context: files.context) } catch { rules = [] }
+        do { rules = try HBAParser.rules(text: hba, path: layout.hbaFile, context: files.context) } catch { rules = [] }
         // This node's own proxy connects from the node's address, or from any local one if that is a name.
         let own: String = IPHost(input.nodeAddress) == nil ? "samehost" : input.nodeAddress
         let isEnforced: Bool = admitsProxies ?? presentBlock.contains(ManagedBlock.proxyHeading)

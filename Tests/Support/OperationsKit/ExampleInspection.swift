@@ -32,7 +32,8 @@ package enum ExampleInspection {
             return .cluster(AccessRulesRecord(text: text, version: 3, updatedAt: 1_771_293_600_000, updatedBy: "admin"), isEnforced: true)
         case .compare: return .comparison(RuleComparison(present: lines, wanted: lines, isManaged: true))
         case .apply: return .applied
-        case .test: return .test(LoginAnswer(method: "scram-sha-256", refusal: nil, rule: rule, place: "pg_hba.conf:14", serverOffersTLS: true))
+        case .test:
+            return .test(LoginAnswer(method: "scram-sha-256", refusal: nil, rule: rule, place: "pg_hba.conf:14", serverOffersTLS: true))
         case .refusals:
             let refusal = RefusalCount(
                 address: "10.0.7.1", user: "shop", database: "shop", reason: "no pg_hba.conf entry for host \"10.0.7.1\"", isEnforced: true,
