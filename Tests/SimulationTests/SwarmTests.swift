@@ -53,6 +53,8 @@ import Testing
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),
             (1995, "SE12: a failover that waited after a restart hold got no hint, and the hinted command was refused"),
             (2353, "CH13: the operator repeated a hinted failover in step with the late reports of a node with a slow clock"),
+            (5167, "D20: a standby was promoted while strict mode was turned on, before its reload of the placeholder took effect"),
+            (5450, "SE8: a standby that had missed the change to quorum mode was promoted right after it got the placeholder"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
         #expect(SimRun.swarm(seed).failure == nil, "\(was)")

@@ -68,6 +68,7 @@ struct AgentMemory: Sendable {
     /// Why the latest clone was begun.
     var cloneReason: String?
     private(set) var delayed: DelayedReplica = DelayedReplica()
+    private(set) var placeholder: PlaceholderWatch = PlaceholderWatch()
     var progress = JobProgress()
     /// Why the last restore or recovery failed; shown during the next attempt too.
     private(set) var restoreError: String?
@@ -119,6 +120,9 @@ struct AgentMemory: Sendable {
         notStreamingSince = runs && !streams ? notStreamingSince ?? c.now : nil
         watch.observe(c)
         delayed.observe(server: c.server, now: c.now)
+        // The facts may be older than a job that is changing the settings.
+        let shownNames: String? = job == nil && pledgeJob == nil ? c.server?.synchronousStandbyNames : nil
+        placeholder.observe(standbyNames: applied?.synchronousStandbyNames ?? shownNames, isRunning: runs, now: c.now)
         slots.observe(c)
         let open = Set(c.state.directives.filter { $0.targetNode == c.me && $0.isOpen }.map(\.id))
         directiveResults = directiveResults.filter { open.contains($0.key) }

@@ -37,6 +37,8 @@ extension NodeAgent {
         if let step = dropUnreadyCopies(c) { return [step, .watchClosely] }
         if c.guardStatus?.state != .primary, case .refused(let why) = c.promotion { return fail(primary.token, why) }
         if c.holdsLease, c.guardStatus?.state == .armed {
+            // SE8: until a reload has reached every server process, the first commits would wait for nobody.
+            guard wanted.synchronousStandbyNames.isEmpty || memory.placeholder.isEffective(now: c.now) else { return [.watchClosely] }
             return c.promotion == .granted ? [.order(.promote(token: primary.token)), .watchClosely] : [.watchClosely]
         }
         guard c.holdsLease, c.guardStatus?.state == .primary, memory.retryAt == nil else { return [.watchClosely] }

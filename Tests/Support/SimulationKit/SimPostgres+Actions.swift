@@ -122,11 +122,16 @@ extension SimPostgres {
         let generation = server.namesGeneration
         if server.names.text != settings.synchronousStandbyNames {
             if server.phase == .primary { sim.faults?.reached(.synchronousChange, on: machine) }
-            sim.after(sim.random.time(1...990), on: server.process) { [self] in
+            let dueAt: Int64 = server.namesDueAt ?? sim.now + milliseconds(990)
+            if server.phase == .recovery, server.names.required == 0 { server.namesDueAt = dueAt }
+            sim.after(min(sim.random.time(1...990), dueAt - sim.now), on: server.process) { [self] in
                 guard self.server === server, server.namesGeneration == generation else { return }
                 server.names = SimSyncNames(settings.synchronousStandbyNames)
+                server.namesDueAt = nil
                 acknowledge(server)
             }
+        } else {
+            server.namesDueAt = nil
         }
         guard before?.upstream != settings.upstream || before?.applicationName != settings.applicationName else { return }
         sim.after(sim.random.time(2...30), on: server.process) { [self] in

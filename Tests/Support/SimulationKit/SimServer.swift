@@ -14,6 +14,8 @@ final class SimServer {
     /// As every running process has them (AS5).
     var names = SimSyncNames("")
     var namesGeneration = 0
+    /// By when a standby without names has those of a reload. Further reloads do not postpone that (AS5).
+    var namesDueAt: Int64?
     var upstream: SimStream?
     var downstreams: [SimStream] = []
     var commits: [SimCommit] = []
