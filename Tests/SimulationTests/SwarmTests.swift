@@ -55,6 +55,8 @@ import Testing
             (2353, "CH13: the operator repeated a hinted failover in step with the late reports of a node with a slow clock"),
             (5167, "D20: a standby was promoted while strict mode was turned on, before its reload of the placeholder took effect"),
             (5450, "SE8: a standby that had missed the change to quorum mode was promoted right after it got the placeholder"),
+            (6433, "GU1: a guard froze between SIGQUIT and SIGKILL, and its daemon had stopped watching it"),
+            (7147, "CH7: the checker demanded a commit of mode quorum from a failover in mode off, which had recorded its loss"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
         #expect(SimRun.swarm(seed).failure == nil, "\(was)")

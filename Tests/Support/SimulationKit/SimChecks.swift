@@ -50,6 +50,7 @@ package final class SimChecks {
             newestState = node.state
             if newestState.lastToken > before.lastToken { writers.assigned(newestState.lastToken, sim) }
             if newestState.synchronous.rules.first != before.synchronous.rules.first { commits.rulesDropped(sim) }
+            if newestState.synchronous.mode == .off, before.synchronous.mode != .off { commits.turnedOffAt = sim.now }
             timelines.applied(newestState, sim)
             parts.applied(newestState, sim)
             features.applied(newestState, sim)
@@ -109,6 +110,8 @@ package final class CommitChecker {
     private var acknowledgedRows: Set<UInt64> = []
     /// Acknowledged in any mode, and not lost by a failover that recorded a loss.
     private var surviving: Set<UInt64> = []
+    /// When synchronous replication was last turned off.
+    var turnedOffAt: Int64?
     package var acknowledgedCount: Int { acknowledgedRows.count }
     package var protectedCount: Int { protected.count }
 
@@ -154,6 +157,16 @@ package final class CommitChecker {
         sim.mark("loss recorded")
         guard sim.checks.newestState.certificates.last(where: { $0.newToken == token })?.provenZero == true else { return }
         sim.violate("PR4", "the failover to \(machine.name) is recorded as lossless, and row \(row) is missing")
+    }
+
+    /// D19: a failover in mode `off` that records a loss may also lose rows from before the mode was turned off. Later rows stay
+    /// protected, whatever the certificate says.
+    func excuseLossInModeOff(of files: SimFiles, token: FencingToken?, _ sim: Simulation) {
+        guard let turnedOffAt, let certificate = sim.checks.newestState.certificates.last(where: { $0.newToken == token }),
+            certificate.mode == .off, !certificate.provenZero
+        else { return }
+        let rows = Set(files.records.compactMap(\.row))
+        protected = protected.filter { $0.value.at > turnedOffAt || rows.contains($0.key) }
     }
 
     func wasAcknowledged(_ row: UInt64) -> Bool { acknowledgedRows.contains(row) }

@@ -278,6 +278,7 @@ package final class SimPostgres {
             server.replayed = files.end
             sim.tell("\(machine.name) promoted to timeline \(new) at \(LSN(files.end))")
             sim.checks.timelines.promoted(machine, to: new, token: server.token, sim)
+            sim.checks.commits.excuseLossInModeOff(of: files, token: server.token, sim)
             becameWritable(server)
             sim.checks.commits.promoted(machine, token: server.token, sim)
             sim.faults?.reached(.promoted, on: machine)
