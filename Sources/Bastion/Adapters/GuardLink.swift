@@ -24,6 +24,7 @@ package final class GuardLink: @unchecked Sendable {
     private var status: GuardStatus?
     /// Pings since the last report, counted in this daemon's own ticks: one that was itself frozen asks anew.
     private var unansweredPings = 0
+    private var fenceWatch: FenceWatch = FenceWatch()
     private var isWatching = false
     private var isConnecting = false
     private var isStopped = false
@@ -184,6 +185,7 @@ package final class GuardLink: @unchecked Sendable {
         if exchange(&lease, with: deadline) != deadline { onLease?(deadline) }
         submit(.guardReported(report))
         watchLater()
+        if let delay: Duration = fenceWatch.record(status: report.status, now: SystemClock.now()) { checkFence(after: delay) }
         if before?.postmasterPID != status?.postmasterPID || before?.state != status?.state { onChange() }
     }
 
@@ -251,12 +253,28 @@ package final class GuardLink: @unchecked Sendable {
         guard unansweredPings > 3 else { return }
         let fenceAt = status.fenceAt ?? deadline.advanced(by: .milliseconds(-500))
         guard SystemClock.now().raw >= fenceAt.raw else { return }
+        killGuardAndServer(client: client, hasSentSIGQUIT: false)
+    }
+
+    private func checkFence(after delay: Duration) {
+        queue.asyncAfter(deadline: .now() + .nanoseconds(Int(delay.inNanoseconds))) {
+            switch self.fenceWatch.check(status: self.isStopped ? nil : self.status) {
+            case .ping(let next):
+                _ = self.client?.send(.ping)
+                self.checkFence(after: next)
+            case .takeOver: if let client: GuardClient = self.client { self.killGuardAndServer(client: client, hasSentSIGQUIT: true) }
+            case .done: break
+            }
+        }
+    }
+
+    private func killGuardAndServer(client: GuardClient, hasSentSIGQUIT: Bool) {
         onEvent(NodeEvent(.error, "guard.frozen", "the guard does not answer and the lease ends; it is killed with its server"))
         self.client = nil
         self.status = nil
         submit(.guardLost)
         DispatchQueue.global().async {
-            let isGone = client.takeOver()
+            let isGone = hasSentSIGQUIT ? client.takeOver(patience: .zero) : client.takeOver()
             self.queue.async {
                 if !isGone {
                     self.onEvent(NodeEvent(.error, "guard.sweep_failed", "processes of the server could not be ended"))

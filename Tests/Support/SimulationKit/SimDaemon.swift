@@ -28,6 +28,7 @@ package final class SimDaemon {
     private var guardStatus: GuardStatus?
     private var unansweredPings = 0
     private var isWatching = false
+    private var fenceWatch: FenceWatch = FenceWatch()
     private var alarm: (at: ClockStamp, number: Int)?
     private var alarms = 0
     /// Dies with the daemon: a connection to the guard.
@@ -69,7 +70,7 @@ package final class SimDaemon {
         if let node { sim.checks.messages.started(machine, node.raft) }
         (route, guardStatus, replies, isStarting, isConnected) = (RoutingTable(), nil, [:], false, false)
         (observeInterval, workerBusyUntil, progress) = (seconds(1), 0, nil)
-        (alarm, isWatching) = (nil, false)
+        (alarm, isWatching, fenceWatch) = (nil, false, FenceWatch())
         sim.after(sim.random.time(0...50), on: process) { [self] in feed(.tick) }
         if machine.kind == .data {
             connectGuard()
@@ -349,6 +350,7 @@ package final class SimDaemon {
         guardStatus = report.status
         feed(.guardReported(report))
         watchLater()
+        if let delay = fenceWatch.record(status: report.status, now: machine.stamp) { checkFence(after: delay) }
         if before?.postmasterPID != guardStatus?.postmasterPID || before?.state != guardStatus?.state { observe() }
     }
 
@@ -386,6 +388,18 @@ package final class SimDaemon {
         guard unansweredPings > 3 else { return }
         guard machine.stamp.raw >= (status.fenceAt ?? deadline).raw else { return }
         takeOver()
+    }
+
+    private func checkFence(after delay: Duration) {
+        sim.after(delay.inNanoseconds, on: process) { [self] in
+            switch fenceWatch.check(status: guardStatus) {
+            case .ping(let next):
+                order(.ping)
+                checkFence(after: next)
+            case .takeOver: takeOver()
+            case .done: break
+            }
+        }
     }
 
     private func takeOver() {
