@@ -207,7 +207,7 @@ let package = Package(
             name: "BastionTests",
             dependencies: [
                 "Bastion", "FailoverCore", "ClusterModel", "BackupArchive", "Guard", "NodeCore", "Operations", "RaftCore", "RaftIO",
-                "Secrecy", "AccessRules",
+                "Secrecy", "ProxyServer", "AccessRules",
             ],
             swiftSettings: quick),
         .testTarget(

@@ -181,7 +181,7 @@ package final class GuardLink: @unchecked Sendable {
         unansweredPings = 0
         let before = status
         status = report.status
-        let deadline = LeaseDeadline(end: report.status.deadline, mayBeWritable: report.status.mayBeWritable)
+        let deadline = LeaseDeadline(status: report.status)
         if exchange(&lease, with: deadline) != deadline { onLease?(deadline) }
         submit(.guardReported(report))
         watchLater()
@@ -283,4 +283,9 @@ package final class GuardLink: @unchecked Sendable {
             }
         }
     }
+}
+
+extension LeaseDeadline {
+    /// A guard that is fencing has no deadline any more, although its server may still be writable.
+    init(status: GuardStatus) { self.init(end: status.deadline, mayBeWritable: status.mayBeWritable && status.state != .fencing) }
 }
