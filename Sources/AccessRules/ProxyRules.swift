@@ -14,18 +14,30 @@ struct ProxyRules {
         return Set(members).sorted().flatMap { name -> [String] in
             let member: RuleAddress = name == "samehost" ? .local(keyword: name, networks: []) : RuleAddress(member: name)
             let generator: ProxyRules = ProxyRules(member: member, all: own)
-            return generator.areNeeded(given: own) ? generator.copies.map(\.written) : []
+            guard generator.areNeeded(given: own) else { return [] }
+            return ((name == "samehost" ? loopbackRules(of: own) : []) + generator.copies).map(\.written)
+        }
+    }
+
+    /// `samehost` includes loopback, where the operator's own rules must go on deciding.
+    private static func loopbackRules(of rules: [AccessRule]) -> [AccessRule] {
+        guard let last = rules.lastIndex(where: \.address.isLoopback) else { return [] }
+        let loopback: [RuleAddress] = ["127.0.0.0/8", "::1"].map { RuleAddress(member: $0) }
+        return rules[...last].flatMap { rule -> [AccessRule] in
+            let parts: [RuleAddress] = loopback.flatMap { rule.address.intersection($0) ?? [] }
+            return (rule.address.isLoopback ? [rule.address] : parts).map { address in
+                var copy: AccessRule = rule
+                copy.address = address
+                return copy
+            }
         }
     }
 
     private init(member: RuleAddress, all: [AccessRule]) {
         self.member = member
-        // A password rule for loopback, as every default file has, would otherwise take the place of these methods for everybody.
-        let hasExternal: Bool = all.contains { $0.strength == .external && !$0.address.isLoopback }
-        rules = all.filter { rule in
-            guard rule.address.isLoopback, member.networks?.isEmpty != false || !rule.address.contains(member) else { return true }
-            return rule.strength != .trust && rule.scope.databases != [.replication] && !hasExternal
-        }
+        // A client on loopback counts as the member itself, unless the server is on loopback too. Every local account can use any
+        // loopback address, so copies give it nothing new.
+        rules = all.filter { !$0.address.isLoopback || member.isLoopback }
     }
 
     /// Through a proxy, `ident` would identify the proxy's own account.

@@ -17,10 +17,10 @@ import Testing
         """
 
     /// The file as a node of an enforcing cluster writes it, without the members' lines for the service roles.
-    private func server(_ text: String) throws -> ServerAccess {
+    private func server(_ text: String, member: String = Self.member) throws -> ServerAccess {
         let block: [String] = ManagedBlock.derivedLines(
             for: try HBAParser.rules(text: text, path: "", context: AuthContext()), replicationUser: "replicator", rewindUser: "rewind",
-            proxies: [Self.member])
+            proxies: [member])
         return try ServerAccess(text: ManagedBlock.text(block: block, operatorText: text), tls: .clusterCertificate)
     }
 
@@ -76,6 +76,20 @@ import Testing
         }
         #expect(methods == ["scram-sha-256", nil, "trust", nil, nil])
         #expect(access.passwordlessRules(matching: [Self.member]).isEmpty && access.passwordlessRules(matching: ["10.0.9.1"]).count == 1)
+    }
+
+    @Test func `a member on loopback logs in for clients at other loopback addresses`() throws {
+        let access: ServerAccess = try server("host shop bob 127.0.0.9/32 trust\nhost all all all scram-sha-256", member: "127.0.0.1")
+        #expect(rule(of: access.serverVerdict(for: try attempt("bob", from: "127.0.0.1")))?.method == "trust")
+        #expect(rule(of: access.verdict(for: try attempt("bob", from: "127.0.0.1")))?.method == "scram-sha-256")
+    }
+
+    @Test func `copies for samehost leave the operator's rules for loopback in force`() throws {
+        let rules: String = "host all eve all reject\nhost all all 127.0.0.1/32 trust\nhost all all 10.0.9.0/24 md5"
+        let lines: [String] = ProxyRules.lines(
+            for: try HBAParser.rules(text: rules, path: "", context: AuthContext()), members: ["samehost"])
+        let ends: [String] = lines.map { $0.split(separator: " ").suffix(2).joined(separator: " ") }
+        #expect(ends.prefix(3) == ["127.0.0.0/8 reject", "::1/128 reject", "127.0.0.1/32 trust"] && ends.last == "samehost md5")
     }
 
     @Test func `an external method is copied with its options, and loopback's password does not replace it`() throws {
