@@ -7,11 +7,13 @@ extension BastionNode {
     mutating func publish() {
         emit(publisher.publish(access: accessUpdate))
         let routing: RoutingView = routingView
-        let table: RoutingTable = routing.table
+        var table: RoutingTable = routing.table
+        if replay.enforcesAccessRules(raft: raft) { table.enforcesAccess = true }
         emit(publisher.publish(route: table))
         let members: [NodeRecord] = knownMembers
         emit(publisher.publish(members: members, localMember: identity.memberID, isRestoring: state.barrier != nil))
-        emit(publisher.publish(authority: state.authority))
+        // RA14: a snapshot may have a CA that has been rotated since.
+        if replay.isComplete(raft: raft) { emit(publisher.publish(authority: state.authority)) }
         let hasHeardOfLeader: Bool = raft.leader != nil || leadership.lastContact != nil
         history.record(routing: routing, table: table, hasHeardOfLeader: hasHeardOfLeader, wallTime: wallTime)
     }

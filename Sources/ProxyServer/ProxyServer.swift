@@ -82,10 +82,11 @@ final class ProxyServer: Sendable {
     /// PX16: while no daemon keeps the table current, new sessions wait and existing ones go on.
     func suspendRouting() { board.suspend() }
 
-    /// Ends the suspension with a table that is believed whatever its epoch.
-    func resumeRouting(with table: RoutingTable) {
-        board.resume(forgettingEpochAbove: table.epoch)
-        apply(table)
+    /// - Parameter table: It is believed whatever its epoch; nil keeps the one in force.
+    func resumeRouting(with table: RoutingTable?) {
+        board.lowerEpoch(to: table?.epoch ?? .never)
+        if let table { apply(table) }
+        board.resume()
         everywhere { $0.tableChanged() }
     }
 

@@ -76,6 +76,7 @@ final class RouteBoard: Sendable {
     var revision: Int { tables.load(ordering: .acquiring) }
 
     var statistics: ProxyStatistics { state.withLock { $0.statistics } }
+    var enforcesAccess: Bool { state.withLock { $0.table.enforcesAccess } }
     var encryption: ClientEncryption { state.withLock { $0.policy.encryption(under: $0.table) } }
 
     var policy: SessionPolicy {
@@ -93,14 +94,11 @@ final class RouteBoard: Sendable {
 
     func suspend() { state.withLock { $0.isSuspended = true } }
 
+    /// The next daemon has not heard which stage the sessions have reached.
+    func resume() { state.withLock { ($0.isSuspended, $0.reached) = (false, nil) } }
+
     /// A restored cluster may count its tokens anew.
-    func resume(forgettingEpochAbove epoch: FencingToken) {
-        state.withLock { state in
-            state.isSuspended = false
-            state.reached = nil
-            if epoch > .never { state.table.epoch = min(state.table.epoch, epoch) }
-        }
-    }
+    func lowerEpoch(to epoch: FencingToken) { if epoch > .never { state.withLock { $0.table.epoch = min($0.table.epoch, epoch) } } }
 
     /// Puts `table` in force; false when it changes nothing or is older than the one in force (PR5).
     func replace(with table: RoutingTable) -> Bool {
@@ -205,6 +203,7 @@ final class RouteBoard: Sendable {
     /// - Returns: Whether `loop` was the last to reach the stage.
     func noteReached(_ stage: SwitchoverStage, by loop: ObjectIdentifier) -> Bool {
         state.withLock { state in
+            guard state.table.switchover?.id == stage.id, state.isHolding == stage.isDrained else { return false }
             if state.reached?.stage != stage { state.reached = (stage, []) }
             return state.reached?.loops.insert(loop).inserted == true && state.reached?.loops.count == loopCount
         }

@@ -15,26 +15,34 @@ final class SessionPolicy: Sendable {
     /// nil without a usable certificate.
     let tls: ProxyTLS?
     let servers: [NodeName: ServerAccess]
-    private let needsPassThrough: Bool
+    /// Whose rules need client certificates or GSSAPI.
+    private let passThroughServers: Set<NodeName>
 
     init(settings: ProxySettings, tls: ProxyTLS?, servers: [NodeName: ServerAccess]) {
         self.settings = settings
         self.tls = tls
         self.servers = servers
-        needsPassThrough = servers.values.contains(where: \.needsPassThrough)
+        passThroughServers = Set(servers.filter(\.value.needsPassThrough).keys)
     }
 
     func encryption(under table: RoutingTable) -> ClientEncryption {
         // As for a direct connection. The session would be unencrypted behind the proxy.
         if let primary = table.primary, servers[primary.node]?.tls == .off { return .decline }
-        let terminates: Bool = settings.tlsMode == .terminate || (settings.tlsMode == .auto && table.enforcesAccess && !needsPassThrough)
+        let terminates: Bool =
+            settings.tlsMode == .terminate || (settings.tlsMode == .auto && table.enforcesAccess && !needsPassThrough(under: table))
         if terminates { return tls.map { .terminate($0.towardsClients) } ?? .decline }
         return table.isPlain && settings.tlsMode == .auto ? .decline : .passThrough
     }
 
+    /// The rules of a removed node stay known, so only the servers in rotation count while there is a primary.
+    private func needsPassThrough(under table: RoutingTable) -> Bool {
+        guard !passThroughServers.isEmpty, let primary = table.primary else { return !passThroughServers.isEmpty }
+        return ([primary] + table.replicas).contains { passThroughServers.contains($0.node) }
+    }
+
     /// Whether a server that has not proven itself by SCRAM may be believed. An operator's own certificate cannot be verified.
-    func trusts(_ server: Connection, as node: NodeName) -> Bool {
-        guard let session = server.tls, servers[node]?.tls == .clusterCertificate else { return true }
+    func trusts(_ server: Connection?, as node: NodeName) -> Bool {
+        guard let session = server?.tls, servers[node]?.tls == .clusterCertificate else { return true }
         return tls?.isSignedByCluster(session) ?? false
     }
 }

@@ -13,6 +13,7 @@ import Testing
         host shop alice 127.0.0.4/32 ldap ldapserver=directory ldapprefix=a
         host shop +staff 127.0.0.5/32 trust
         host all all 192.0.2.0/24 trust
+        host all all 127.0.0.1/32 trust
         """
     private static let alice = RoleCredentials(secret: Secret(Pencil.verifier), isExpired: false, memberOf: ["alice", "staff"])
 
@@ -58,7 +59,7 @@ import Testing
     }
 
     @Test(arguments: [(true, false), (false, false), (true, true)])
-    func `PX11 the proxy asks for the password itself, and passes on no statement before`(knows: Bool, isExpired: Bool) async throws {
+    func `PX11 the proxy asks for the password itself, and the server hears nothing before`(knows: Bool, isExpired: Bool) async throws {
         try await run(role: RoleCredentials(secret: Self.alice.secret, isExpired: isExpired, memberOf: [])) { fixture in
             let client = try await ProxyClient.connect(fixture.primaryPort, from: "127.0.0.3")
             client.send(Wire.startup)
@@ -71,7 +72,7 @@ import Testing
             client.send(Wire.message("p", answer.response.bytes) + Wire.query("who"))
             guard knows, !isExpired else {
                 #expect(try await client.end()["C"] == "28P01")
-                #expect(fixture.servers[0].record.value.queries == [])
+                #expect(fixture.servers[0].record.value.sessions == 0)
                 return
             }
             let record = try await client.record.wait("answer") { $0.text.contains("node1") }

@@ -184,4 +184,17 @@ import Testing
             #expect(try await old.who() + new.who() == "node1node1")
         }
     }
+
+    @Test func `a paused client that closes its sending side still has its statement run`() async throws {
+        try await ProxyFixture.run { fixture in
+            fixture.proxy.apply(fixture.table())
+            let client = try await ProxyClient.session(fixture.primaryPort)
+            fixture.proxy.apply(fixture.hold())
+            client.send(Wire.query("who"))
+            try await client.channel.close(mode: .output).get()
+            _ = try await fixture.largestBuffer()
+            fixture.proxy.apply(fixture.table())
+            try await client.record.wait("answer") { $0.text.contains("node1") }
+        }
+    }
 }

@@ -57,6 +57,7 @@ import Testing
             ("DO 'BEGIN PERFORM set_config(''a.b'', ''1'', false); END'", ["a.b"]), ("SELECT set_config($1, f($2, 1), true)", []),
             ("SELECT set_config($1, $2, $3)", nil), ("SELECT set_config('app.' || k, v, false)", nil), ("SELECT setseed(0.5)", nil),
             ("EXECUTE format('SET app.%I = 1', k)", nil), ("EXECUTE 'SET ' || k", nil), ("LOAD 'auto_explain'", nil),
+            ("EXECUTE format($$ SET app.%s = %L$$, k, v)", nil), ("EXECUTE format('UPDATE t SET %I = 1', k)", []),
         ] as [(String, Set<String>?)])
     func `PX15 custom settings are found, and a computed name prevents the move`(sql: String, names: Set<String>?) {
         var scanner = SettingScanner()

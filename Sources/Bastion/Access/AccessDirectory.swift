@@ -76,11 +76,13 @@ final class AccessDirectory: Sendable {
     /// - Returns: nil if that node's server could not be asked within 2 s.
     func credentials(of role: String, on node: NodeName) async -> RoleCredentials? {
         guard node != me else { return await local?.credentials(of: role) }
-        guard let member = state.withLock({ $0.update.server(named: node)?.endpoint.memberID }), transport.provenMembers.contains(member),
+        guard let member = state.withLock({ $0.update.server(named: node)?.endpoint.memberID }),
             case .credentials(let credentials)? = await ask(.credentials(role: role), of: member)
         else { return nil }
         return credentials
     }
+
+    var serverNames: [NodeName] { state.withLock { $0.update.servers.map(\.endpoint.name) } }
 
     func note(_ refusal: AccessRefusal, count: Int) { refusals.note(refusal, count: count) }
 

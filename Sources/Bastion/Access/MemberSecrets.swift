@@ -52,8 +52,9 @@ struct MemberSecrets: Sendable, Codable, Hashable {
     /// Takes over the configuration and the replicated state. A restored state has no secrets, and the members go on with theirs.
     mutating func update(from configuration: NodeConfiguration, state: ClusterSecrets?) {
         if let state {
-            rotated = state.memberSecrets
-            retired = state.retired
+            // The first rotation of a restored state knows nothing of the earlier ones.
+            rotated = state.memberSecrets + (state.isFinished ? [] : rotated.filter { !state.memberSecrets.contains($0) })
+            retired = Array((retired.filter { !state.retired.contains($0) } + state.retired).suffix(64))
         }
         // The other members are most likely to have the oldest one.
         let own: [Secret] = configuration.ownClusterSecret.map { [$0] } ?? []

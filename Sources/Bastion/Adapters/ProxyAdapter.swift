@@ -37,7 +37,7 @@ final class ProxyAdapter: Sendable {
                     logFile: node.stateDirectory + "/proxy.log"
                 ).detach()
             },
-            lookUpRole: { await ProxyAdapter.lookUp($0, in: access, localNode: node.name) },
+            lookUpRole: { await ProxyAdapter.lookUp($0, in: access) },
             onEvent: { event, count in
                 metrics.note(event, count: count)
                 switch event {
@@ -93,13 +93,14 @@ final class ProxyAdapter: Sendable {
         }
     }
 
-    /// The server's node may be restarting its daemon, so it is asked again for a while.
-    private static func lookUp(_ question: RoleQuestion, in access: AccessDirectory, localNode: NodeName) async -> RoleCredentials? {
-        let deadline: ContinuousClock.Instant = .now + .seconds(7)
-        while ContinuousClock.now < deadline {
+    /// The server's node may be restarting its daemon, so it is asked for a while before a replica answers in its place.
+    private static func lookUp(_ question: RoleQuestion, in access: AccessDirectory) async -> RoleCredentials? {
+        let began: ContinuousClock.Instant = .now
+        while began.duration(to: .now) < .seconds(7) {
             if let credentials = await access.credentials(of: question.role, on: question.server) { return credentials }
-            if question.acceptsReplica, let own = await access.credentials(of: question.role, on: localNode), own.secret != nil {
-                return own
+            for node in access.serverNames
+            where node != question.server && question.acceptsReplica && began.duration(to: .now) > .seconds(3) {
+                if let credentials = await access.credentials(of: question.role, on: node) { return credentials }
             }
             do { try await Task.sleep(for: .milliseconds(100)) } catch { break }
         }

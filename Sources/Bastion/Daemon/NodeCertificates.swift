@@ -101,7 +101,7 @@ package final class NodeCertificates: Sendable {
             authority = try ownAuthority()
         }
         try trust(common?.trusted, authority)
-        try renewCertificate(authority, trusted: common?.trusted ?? [authority.certificate])
+        try renewCertificate(authority, trusted: common?.trusted ?? storedAuthorities())
         guard let common else { return AuthorityOffer(authority, replaces: nil) }
         guard leads, isDue(common.certificate) else { return nil }
         return AuthorityOffer(try newAuthority(), replaces: common.certificate)
@@ -134,6 +134,11 @@ package final class NodeCertificates: Sendable {
         } catch {
             throw BastionError(.internal, "a certificate cannot be made", detail: error.description)
         }
+    }
+
+    /// During a rotation, the certificate of the former CA stays until the state says otherwise.
+    private func storedAuthorities() -> [String] {
+        (TextFiles.read(files.authorities) ?? "").split(separator: "-----BEGIN").map { "-----BEGIN" + $0 }
     }
 
     private func trust(_ trusted: [String]?, _ authority: CertificateAuthority) throws(BastionError) {

@@ -99,8 +99,8 @@ struct PeerHandlers: Sendable {
     }
 
     private func credentials(of role: String, for member: MemberID) async throws(BastionError) -> RoleCredentials {
-        guard peers.provenMembers.contains(member), await driver.look({ $0.isRegistered(member) }) else {
-            throw BastionError(.forbidden, "member \(member.short) is not registered, or has not proven the cluster secret")
+        guard await driver.look({ $0.isRegistered(member) }) else {
+            throw BastionError(.forbidden, "member \(member.short) is not registered")
         }
         guard let credentials = await peers.postgres?.access.credentials(of: role) else {
             throw BastionError(.unavailable, "PostgreSQL did not answer")

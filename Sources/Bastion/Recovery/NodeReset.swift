@@ -114,6 +114,9 @@ package struct NodeReset: Sendable {
                 try site.moveAside(to: aside)
                 // The authority of the cluster that this node has left: another one gets another.
                 unlink(site.configuration.ownCertificates.authorityKey)
+                // Another cluster may use a token that this one has retired. This one tells a node that rejoins again.
+                var secrets: MemberSecrets = MemberSecrets.load(for: site.configuration)
+                if !exchange(&secrets.retired, with: []).isEmpty { try secrets.save(for: site.configuration) }
             }
             for path in plan.purges { try site.deleter.delete(generated: path, reason: "node reset --purge-older") }
         } catch {

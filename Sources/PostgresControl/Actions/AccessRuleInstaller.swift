@@ -29,7 +29,11 @@ actor AccessRuleInstaller: ServerComponent {
 
     /// Writes a new version of the cluster's rules, and derives pgbastion's block again from the operator's.
     func keep() async throws(BastionError) {
-        guard let files = try await runningFiles() else { return }
+        guard let files = try await runningFiles() else {
+            // The server may be between the preparation of its files and its start.
+            if let files = try managedFiles() { try await configuration.apply(layout: files.layout) }
+            return
+        }
         let before: [FileStamp?] = stamps(of: files)
         var rejection: BastionError?
         let due: AccessOrder? = try await configuration.dueRules(in: files)
@@ -64,9 +68,11 @@ actor AccessRuleInstaller: ServerComponent {
 
     /// nil where the files are not pgbastion's to write, or no server runs.
     private func runningFiles() async throws(BastionError) -> AccessRuleFiles? {
-        guard input.managesHBA, DataDirectory.version(input.dataDirectory) != nil, DataDirectory.hasPostmaster(input.dataDirectory) else {
-            return nil
-        }
+        DataDirectory.hasPostmaster(input.dataDirectory) ? try managedFiles() : nil
+    }
+
+    private func managedFiles() throws(BastionError) -> AccessRuleFiles? {
+        guard input.managesHBA, DataDirectory.version(input.dataDirectory) != nil else { return nil }
         let layout: ConfigurationLayout = try layout()
         return try LocalConfiguration(input: input, layout: layout, members: []).isInPlace
             ? AccessRuleFiles(input: input, layout: layout) : nil

@@ -4,8 +4,7 @@ import ClusterModel
 /// PX11: what `pg_hba.conf` asks of a client, by its real address.
 struct Admission {
     enum Outcome {
-        /// `serverRule` is what the server will apply to the proxy's address; it is looked up only for methods that PostgreSQL
-        /// delegates, such as LDAP, which the proxy cannot enforce itself.
+        /// `serverRule` is what the server will apply to the proxy's address, if that is known and matters.
         case admitted(rule: AccessRule, serverRule: AccessRule?)
         case refused(String)
         case unknown(ProxyRefusal)
@@ -17,13 +16,15 @@ struct Admission {
     let surroundings: SessionSurroundings
     let loop: ProxyLoop
 
+    private var source: IPHost? { surroundings.resolver.sourceAddress(towards: server) }
+
     /// A client on loopback has this machine's address when it connects to another host directly.
     func addressAtServer(of client: IPHost) -> IPHost {
-        client.isLoopback && !server.host.isLoopback ? server.sourceAddress ?? client : client
+        client.isLoopback && !server.host.isLoopback ? source ?? client : client
     }
 
     func admitsUninspected(client: IPHost) -> Bool {
-        server.sourceAddress.map { access.admitsUninspected(client: addressAtServer(of: client), proxy: $0) } ?? false
+        source.map { access.admitsUninspected(client: addressAtServer(of: client), proxy: $0) } ?? false
     }
 
     /// Calls `then` at once unless a rule depends on role memberships or a host name.
@@ -32,7 +33,7 @@ struct Admission {
             address: addressAtServer(of: client), isEncrypted: isEncrypted, database: startup.database, user: startup.user,
             isPhysicalReplication: startup.replication == .physical)
         resolve(attempt, by: access.verdict, then: then) { rule, attempt in
-            guard LoginMethod(rule).mayBeCleartext, let source = server.sourceAddress else {
+            guard LoginMethod(rule) != .trust, let source else {
                 return then(.admitted(rule: rule, serverRule: nil))
             }
             var own: LoginAttempt = attempt
@@ -57,7 +58,7 @@ struct Admission {
                 resolve(attempt, by: verdict, then: reject, admit: admit)
             }
         case .needsRoleMemberships:
-            surroundings.roles.lookUp(RoleQuestion(role: attempt.user, server: node, acceptsReplica: false), on: loop) { credentials in
+            surroundings.roles.lookUp(RoleQuestion(role: attempt.user, server: node, acceptsReplica: true), on: loop) { credentials in
                 guard let credentials else { return reject(.unknown(.lookupFailed(of: "role memberships", on: node.rawValue))) }
                 attempt.memberOf = credentials.memberOf
                 resolve(attempt, by: verdict, then: reject, admit: admit)
@@ -87,6 +88,4 @@ enum LoginMethod: Equatable {
     }
 
     var checksRolePassword: Bool { self == .scram || self == .md5 || self == .password }
-    /// A cleartext request does not say which system will check the password.
-    var mayBeCleartext: Bool { self == .delegated || self == .password }
 }

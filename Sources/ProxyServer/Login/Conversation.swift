@@ -10,7 +10,8 @@ final class Conversation {
         case refused(ProxyRefusal)
     }
 
-    let server: Connection
+    /// nil while the proxy talks to the client alone.
+    let server: Connection?
     private let client: Connection?
     private var serverStep: ((Message) -> Void)?
     private var clientStep: ((Message) -> Void)?
@@ -18,7 +19,7 @@ final class Conversation {
     /// What the client is told in one turn goes out in one packet.
     private var output: ByteBuffer = ByteBuffer()
 
-    init(server: Connection, client: Connection? = nil, onFailure: @escaping (Failure) -> Void) {
+    init(server: Connection?, client: Connection? = nil, onFailure: @escaping (Failure) -> Void) {
         self.server = server
         self.client = client
         self.onFailure = onFailure
@@ -39,7 +40,7 @@ final class Conversation {
         }
     }
 
-    func tellServer(_ messages: Message...) { server.write(ByteBuffer(messages: messages)) }
+    func tellServer(_ messages: Message...) { server?.write(ByteBuffer(messages: messages)) }
     func tellClient(_ message: Message) { output.writeMessage(message) }
 
     /// Runs the steps whose messages have arrived. Call it after every event of a connection, and after a step has waited for
@@ -50,7 +51,7 @@ final class Conversation {
     }
 
     private func advanceServer() -> Bool {
-        guard let step = serverStep else { return false }
+        guard let step = serverStep, let server else { return false }
         switch Message.parse(server.inbox, limit: server.inboxLimit) {
         case .complete(let message):
             server.consume(message.encodedLength)

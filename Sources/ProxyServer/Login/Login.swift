@@ -8,6 +8,10 @@ enum SavedLogin {
     case none
     case scram(Scram.Keys)
     case md5
+
+    func satisfies(_ method: LoginMethod) -> Bool {
+        if case .none = self { false } else { method.checksRolePassword }
+    }
 }
 
 /// Takes a client from the server's first answer to ReadyForQuery, and makes it pass the method of its own `pg_hba.conf` rule, whatever
@@ -19,6 +23,8 @@ final class Login {
         /// nil: the proxy does not enforce the rules.
         var rule: AccessRule?
         var serverRule: AccessRule?
+        /// Set if the client has proven its password to the proxy already.
+        var passed: SavedLogin?
         /// Learn the SCRAM keys even without TLS, so that the session can move.
         var keepsKeys: Bool
         /// Whether the other end of the TLS connection is the server; asked only if SCRAM does not prove that.
@@ -118,7 +124,11 @@ final class Login {
         }
         guard !wasChallenged, let rule = request.rule, method != .trust else { return proceed() }
         guard method.checksRolePassword else { return conversation.fail(.refused(.unsupportedMethod(rule.method))) }
-        // The server trusts the proxy's address. What it has sent since stays in the inbox until the client has passed.
+        if let passed = request.passed {
+            result.saved = passed
+            return proceed()
+        }
+        // The known rules did not foresee that the server trusts the proxy. What it has sent stays in the inbox until the client has passed.
         passwords.authenticate(allowsMD5: method != .scram) { saved in
             self.result.saved = saved
             proceed()

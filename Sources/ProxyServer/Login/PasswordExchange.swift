@@ -23,7 +23,7 @@ struct PasswordExchange {
     /// Runs SCRAM with the client and with the server, each bound to its own TLS connection. The server has offered it.
     func bridgeScram(then: @escaping (Scram.Keys) -> Void) {
         awaitInitialResponse { scram in
-            let own: ScramClient = ScramClient(nonce: scram.clientNonce, binding: conversation.server.tls?.channelBinding)
+            let own: ScramClient = ScramClient(nonce: scram.clientNonce, binding: conversation.server?.tls?.channelBinding)
             conversation.tellServer(own.initialResponse)
             conversation.awaitAuthentication(Message.Authentication.saslContinue) { serverFirst in
                 findVerifier(forServerFirst: serverFirst) { verifier in
@@ -60,7 +60,7 @@ struct PasswordExchange {
         lookUp(acceptsReplica: true) { then($0.secret.flatMap { Scram.Verifier($0.revealed) }) }
     }
 
-    /// Checks the client's password without the server, which has asked for none.
+    /// Checks the client's password without the server, which asks for none.
     func authenticate(allowsMD5: Bool, then: @escaping (SavedLogin) -> Void) {
         lookUp(acceptsReplica: false) { credentials in
             let secret: Secret? = credentials.isExpired ? nil : credentials.secret

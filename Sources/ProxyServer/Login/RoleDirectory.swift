@@ -6,7 +6,7 @@ import Synchronization
 package struct RoleQuestion: Sendable, Hashable, Codable {
     package var role: String
     package var server: NodeName
-    /// The answer is checked against the server's challenge, so this node's replica may give it if `server` does not.
+    /// A replica may answer if `server` does not. False where an outdated password would be accepted.
     package var acceptsReplica: Bool
 }
 

@@ -47,7 +47,7 @@ extension Conversation {
     ///   - each: Gets every message but ErrorResponse and ReadyForQuery.
     ///   - then: Gets the SQLSTATE of the first error. Its text may quote the session's statements, which must not reach a log.
     func request(_ messages: [Message], each: @escaping (Message) -> Void = { _ in }, then: @escaping (_ error: String?) -> Void) {
-        server.write(ByteBuffer(messages: messages))
+        server?.write(ByteBuffer(messages: messages))
         awaitAnswers(count: messages.count { $0.kind == Message.Frontend.sync }, error: nil, each: each, then: then)
     }
 

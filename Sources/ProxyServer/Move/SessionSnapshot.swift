@@ -13,7 +13,7 @@ struct SessionSnapshot: Equatable {
     /// The bodies of functions that may change a setting, from each such word to the end of its statement.
     static let functionQuery: String = """
         SELECT DISTINCT m[1] FROM pg_catalog.pg_proc p, pg_catalog.regexp_matches(
-            p.prosrc || coalesce(pg_catalog.pg_get_function_sqlbody(p.oid), ''), $r$('?\\mset(?:_config|seed)?\\M[^;]*)$r$, 'gi') m
+            p.prosrc || coalesce(pg_catalog.pg_get_function_sqlbody(p.oid), ''), $r$((?:['$;]\\s*)?\\mset(?:_config|seed)?\\M[^;]*)$r$, 'gi') m
         WHERE p.oid >= 16384
         """
 

@@ -18,7 +18,8 @@ struct SettingScanner {
             }
             var cursor: Cursor = Cursor(text: text, index: index)
             if cursor.take(word: "set") {
-                scanSet(&cursor, beginsString: index > 0 && text[index - 1] == Cursor.quote)
+                let before: UInt8? = text[..<index].suffix(64).last { $0 > 32 }
+                scanSet(&cursor, beginsString: before.map("'$;".utf8.contains) ?? false)
             } else if cursor.take(word: "set_config") {
                 scanSetConfig(&cursor)
             } else if cursor.take(word: "setseed"), cursor.take("(") {

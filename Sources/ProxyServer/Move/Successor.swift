@@ -17,6 +17,7 @@ final class Successor {
     /// What it takes to log in again.
     struct Identity {
         var startup: StartupMessage
+        var address: IPHost
         var saved: SavedLogin
         var usesTLS: Bool
     }
@@ -43,7 +44,7 @@ final class Successor {
         self.host = host
         self.onChange = onChange
         wanted = (snapshot, nil)
-        ticket = host.logins.enqueue { self.dial() }
+        ticket = host.logins.enqueue { host.surroundings.resolver.resolve(backend, on: host.loop, then: self.admit) }
     }
 
     func take(_ snapshot: SessionSnapshot, unnamedStatement: [UInt8]?) {
@@ -66,7 +67,7 @@ final class Successor {
         dialer?.cancel()
         conversation?.end()
         if isLoggedIn { conversation?.tellServer(Message(kind: Message.Frontend.terminate)) }
-        conversation?.server.close()
+        conversation?.server?.close()
         (dialer, conversation) = (nil, nil)
     }
 
@@ -79,15 +80,28 @@ final class Successor {
 
     // MARK: Login
 
-    private func dial() {
-        host.surroundings.resolver.resolve(backend, on: host.loop) { endpoints in
-            guard self.onChange != nil else { return }
-            self.dialer = ServerDialer(
-                endpoints: endpoints, firstPacket: self.identity.startup.packet, usesTLS: self.identity.usesTLS, host: self.host
-            ) { outcome in
-                guard case .answered(let server) = outcome else { return self.fail("could not connect to server \"\(self.backend.node)\"") }
-                self.logIn(on: server)
+    /// PX11: the target's rules may differ from those that admitted the client.
+    private func admit(to endpoints: [Endpoint]) {
+        guard host.board.enforcesAccess, let first = endpoints.first else { return dial(endpoints) }
+        guard let access = host.board.policy.servers[backend.node] else {
+            return fail("the rules of server \"\(backend.node)\" are unknown")
+        }
+        Admission(access: access, node: backend.node, server: first, surroundings: host.surroundings, loop: host.loop)
+            .decide(identity.startup, from: identity.address, isEncrypted: identity.usesTLS) { outcome in
+                guard case .admitted(let rule, _) = outcome, LoginMethod(rule) == .trust || self.identity.saved.satisfies(LoginMethod(rule))
+                else {
+                    return self.fail("pg_hba.conf of server \"\(self.backend.node)\" does not admit it")
+                }
+                self.dial(endpoints)
             }
+    }
+
+    private func dial(_ endpoints: [Endpoint]) {
+        guard onChange != nil else { return }
+        dialer = ServerDialer(endpoints: endpoints, firstPacket: identity.startup.packet, usesTLS: identity.usesTLS, host: host) {
+            outcome in
+            guard case .answered(let server) = outcome else { return self.fail("could not connect to server \"\(self.backend.node)\"") }
+            self.logIn(on: server)
         }
     }
 
@@ -119,7 +133,7 @@ final class Successor {
     private func answer(_ request: Message, in conversation: Conversation) {
         switch (request.authenticationCode, identity.saved) {
         case (Message.Authentication.sasl, .scram(let keys)):
-            let scram: ScramClient = ScramClient(nonce: Scram.makeNonce(), binding: conversation.server.tls?.channelBinding)
+            let scram: ScramClient = ScramClient(nonce: Scram.makeNonce(), binding: conversation.server?.tls?.channelBinding)
             conversation.tellServer(scram.initialResponse)
             conversation.awaitAuthentication(Message.Authentication.saslContinue) { serverFirst in
                 guard let answer = scram.respond(serverFirst: serverFirst, keys: keys) else { return conversation.fail(.serverLost) }

@@ -19,7 +19,10 @@ package struct Listener: Sendable {
     ///
     /// - Throws: `io` when a port cannot be opened; none is left open then.
     package static func open(_ settings: ProxySettings, reusing existing: [Listener] = []) throws(BastionError) -> [Listener] {
-        var unused: [Listener] = existing
+        let hosts: [IPHost] = settings.bindHosts.compactMap { IPHost($0) }
+        var unused: [Listener] = existing.filter { hosts.contains($0.endpoint.host) }
+        // A wildcard address and a specific one exclude each other.
+        for listener in existing where !hosts.contains(listener.endpoint.host) { close(listener.descriptor) }
         var listeners: [Listener] = []
         defer { for listener in unused { close(listener.descriptor) } }
         for portType in PortType.allCases {

@@ -15,6 +15,15 @@ final class Resolver: Sendable {
 
     private static let cacheTime: Duration = .seconds(2)
     private let cache: Mutex<[RoutingTable.Backend: Entry]> = Mutex([:])
+    private let sources: Mutex<[Endpoint: (address: IPHost, expiresAt: ContinuousClock.Instant)]> = Mutex([:])
+
+    /// `Endpoint.sourceAddress`, without its four system calls for every session.
+    func sourceAddress(towards server: Endpoint) -> IPHost? {
+        if let known = sources.withLock({ $0[server] }), known.expiresAt > .now { return known.address }
+        let address: IPHost? = server.sourceAddress
+        sources.withLock { $0[server] = address.map { ($0, .now + Resolver.cacheTime) } }
+        return address
+    }
 
     /// Calls `then` on `loop`: at once for an IP address or a recent name. The list is empty if the name is unknown.
     func resolve(_ backend: RoutingTable.Backend, on loop: ProxyLoop, then: @escaping ([Endpoint]) -> Void) {

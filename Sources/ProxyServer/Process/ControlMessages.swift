@@ -11,6 +11,8 @@ enum ProxyOrder: Sendable, Codable {
     ///   - fingerprint: What cannot change in a running process.
     ///   - isSuccessor: It takes the ports of another process, whose clients must not notice a gap.
     case start(fingerprint: String, settings: ProxySettings, ports: [PortType], isSuccessor: Bool)
+    /// Once a second: the daemon is not frozen, so its last table still holds.
+    case heartbeat
     case configure(ProxySettings)
     case table(RoutingTable)
     case lease(LeaseDeadline)

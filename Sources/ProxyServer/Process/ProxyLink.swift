@@ -20,6 +20,8 @@ final class ProxyLink: @unchecked Sendable {
     private let pidfd: Int32
     private var activityRequests: [Int: (ProxyActivity) -> Void] = [:]
     private var lastRequestID: Int = 0
+    /// What arrived before `startReading`.
+    private var early: [ProxyNews] = []
 
     private init(channel: Channel) {
         self.channel = channel
@@ -53,6 +55,7 @@ final class ProxyLink: @unchecked Sendable {
     }
 
     func startReading(on queue: DispatchQueue, onNews: @escaping @Sendable (ProxyNews) -> Void, onEnd: @escaping @Sendable () -> Void) {
+        for news in exchange(&early, with: []) { queue.async { onNews(news) } }
         DetachedThread.start { [channel] in
             while true {
                 switch channel.receive() {
@@ -64,7 +67,17 @@ final class ProxyLink: @unchecked Sendable {
         }
     }
 
-    func retire() { channel.sendAndWait(.retire) }
+    /// Before `startReading`. Returns when the process has closed its ports, or has ended.
+    func retireAndWait() {
+        channel.send(.retire)
+        channel.send(.askActivity(id: 0, includesClients: false))
+        channel.setReceiveTimeout(seconds: Self.helloTimeoutSeconds)
+        defer { channel.setReceiveTimeout(seconds: 0) }
+        while case .message(let news, _) = channel.receive() {
+            if case .activity = news { return }
+            early.append(news)
+        }
+    }
 
     func askActivity(includesClients: Bool, then: @escaping (ProxyActivity) -> Void) -> Int {
         lastRequestID += 1

@@ -10,6 +10,8 @@ package final class ProxyProcess {
     private static let orphanTimeout: Duration = .seconds(60)
     /// Limit: a daemon that has just started replays old states, so its tables count only from the first current one, or after this time.
     private static let catchUpTimeout: Duration = .seconds(5)
+    /// PX2: the table of a daemon that is silent for so long routes no new session.
+    private static let silenceTimeout: Duration = .seconds(3)
     private static let tickMilliseconds: Int32 = 50
 
     private let socketPath: String
@@ -22,6 +24,8 @@ package final class ProxyProcess {
     private var fingerprint: String?
     private var daemon: DaemonUplink.Channel?
     private var daemonLeftAt: ContinuousClock.Instant? = .now
+    /// nil while the daemon counts as frozen.
+    private var daemonHeardAt: ContinuousClock.Instant?
     private var keepsPorts: Bool = true
     private var catchUp: (until: ContinuousClock.Instant, table: RoutingTable)?
     /// The last rules of each server. A daemon that has just started does not know all of them yet.
@@ -49,7 +53,7 @@ package final class ProxyProcess {
         while !isStopping {
             let isCalm: Bool = daemon != nil && catchUp == nil && server?.listeners.isEmpty == false
             var watched: [pollfd] = [daemon?.descriptor ?? -1, control, signals].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-            poll(&watched, 3, isCalm ? -1 : Self.tickMilliseconds)
+            poll(&watched, 3, isCalm ? Int32(Self.silenceTimeout.inMilliseconds) : Self.tickMilliseconds)
             // A daemon's last messages count before the next daemon's first.
             if watched[0].revents != 0 { receive() } else if watched[1].revents != 0 { accept() }
             if watched[2].revents != 0 { isStopping = true }
@@ -65,6 +69,10 @@ package final class ProxyProcess {
 
     private func checkDeadlines() {
         if let catchUp, catchUp.until <= .now { resumeRouting(with: catchUp.table) }
+        if let heard = daemonHeardAt, heard + Self.silenceTimeout <= .now {
+            daemonHeardAt = nil
+            server?.suspendRouting()
+        }
         if let away = daemonLeftAt?.duration(to: .now) {
             if !keepsPorts || away >= RouteBoard.restartHoldLimit { retire() }
             // No daemon could find this process again without its socket.
@@ -85,7 +93,7 @@ package final class ProxyProcess {
         guard case .message(.attach, _) = channel.receive() else { return }
         channel.setReceiveTimeout(seconds: 0)
         daemon?.shutDown()
-        (daemon, daemonLeftAt, keepsPorts) = (channel, nil, false)
+        (daemon, daemonLeftAt, daemonHeardAt, keepsPorts) = (channel, nil, .now, false)
         let listeners: [Listener] = server?.listeners ?? []
         channel.sendAndWait(.hello(fingerprint: fingerprint, ports: listeners.map(\.portType)), descriptors: listeners.map(\.descriptor))
         uplink.setChannel(channel)
@@ -94,7 +102,9 @@ package final class ProxyProcess {
 
     private func receive() {
         switch daemon?.receive() {
-        case .message(let order, let descriptors): carryOut(order, descriptors: descriptors)
+        case .message(let order, let descriptors):
+            if exchange(&daemonHeardAt, with: .now) == nil, catchUp == nil { server?.resumeRouting(with: nil) }
+            carryOut(order, descriptors: descriptors)
         case .unknown, nil: break
         case .end:
             (daemon, daemonLeftAt, catchUp) = (nil, .now, nil)
@@ -105,7 +115,7 @@ package final class ProxyProcess {
 
     private func carryOut(_ order: ProxyOrder, descriptors: [Int32]) {
         switch order {
-        case .attach: break
+        case .attach, .heartbeat: break
         case .start(let fingerprint, let settings, let ports, let isSuccessor):
             self.fingerprint = fingerprint
             start(settings)

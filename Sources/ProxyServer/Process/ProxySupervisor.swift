@@ -33,6 +33,7 @@ package final class ProxySupervisor: @unchecked Sendable {
         case endSessions
     }
 
+    private static let heartbeatInterval: DispatchTimeInterval = .seconds(1)
     private static let activityTimeout: DispatchTimeInterval = .seconds(1)
     private static let respawnDelay: DispatchTimeInterval = .seconds(1)
     /// Limit: sessions that are ended get a second to close.
@@ -62,6 +63,15 @@ package final class ProxySupervisor: @unchecked Sendable {
     /// - Throws: `io` when a port cannot be opened, or the process does not start.
     package func start() throws(BastionError) {
         try queue.sync { Result { () throws(BastionError) in try takeOver() } }.get()
+        sendHeartbeats()
+    }
+
+    private func sendHeartbeats() {
+        queue.asyncAfter(deadline: .now() + Self.heartbeatInterval) {
+            guard !self.isStopped else { return }
+            for link in self.links { link.channel.send(.heartbeat) }
+            self.sendHeartbeats()
+        }
     }
 
     private func takeOver() throws(BastionError) {
@@ -73,7 +83,7 @@ package final class ProxySupervisor: @unchecked Sendable {
                 for listener in listeners { close(listener.descriptor) }
             } else {
                 // The sockets stay open here, and clients wait in their backlog for the successor.
-                link.retire()
+                link.retireAndWait()
                 inherited += listeners
             }
             adopt(link)
@@ -184,7 +194,7 @@ package final class ProxySupervisor: @unchecked Sendable {
             for link in links {
                 switch departure {
                 case .keepPorts: link.channel.sendAndWait(.awaitDaemon)
-                case .closePorts: link.retire()
+                case .closePorts: link.channel.sendAndWait(.retire)
                 case .endSessions:
                     link.channel.sendAndWait(.stop)
                     link.waitForExit(atMost: Self.exitTimeout)

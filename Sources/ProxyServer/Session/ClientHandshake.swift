@@ -51,7 +51,11 @@ struct ClientHandshake {
                 try startTLS(client, context: context)
             case .encrypted:
                 guard client.tls == nil else { throw .malformed("TLS was begun twice") }
-                guard case .terminate(let context) = encryption else { return .passThrough(isDirect: true) }
+                guard case .terminate(let context) = encryption else {
+                    // The server answers only a whole record.
+                    let length: UInt16? = client.inbox.getInteger(at: client.inbox.readerIndex + 3)
+                    return length.map { client.inbox.readableBytes >= 5 + Int($0) } == true ? .passThrough(isDirect: true) : nil
+                }
                 try startTLS(client, context: context)
             }
         }
@@ -65,7 +69,9 @@ struct ClientHandshake {
         case .malformed: throw .missingProxyHeader
         case .complete(let named, let length):
             client.consume(length)
-            (address, awaitsProxyHeader) = (named ?? address, false)
+            // Loopback on another machine is that machine, not this one.
+            if let named, !named.host.isLoopback || address.host.isLoopback { address = named }
+            awaitsProxyHeader = false
             return true
         }
     }

@@ -61,6 +61,7 @@ extension Session {
     func leaveServer() {
         attempt += 1
         dialer?.cancel()
+        passwordCheck.take()?.end()
         login?.conversation.end()
         closeServer()
         if let target { board.release(target, port: port, client: address) }
@@ -76,7 +77,9 @@ extension Session {
     // MARK: what the sockets tell
 
     func clientClosedInput() {
-        // A paused client has nothing to wait for, and one that has said goodbye gets no answer.
+        // What a paused client has sent is passed on first.
+        if client.sink == nil, client.inbox.readableBytes > 0 { return }
+        // Otherwise a paused client has nothing to wait for, and one that has said goodbye gets no answer.
         guard client.sink != nil, let server, server.hasBacklog || !server.hasInputEnded else { return finish(with: nil, patiently: true) }
         if relay.clientSaidGoodbye && relay.mayExplain && !relay.isInFlight && !server.hasBacklog {
             return finish(with: nil, patiently: true)

@@ -14,8 +14,28 @@ extension Session {
             guard mine == self.attempt else { return }
             guard let first = endpoints.first else { return self.connectFailed() }
             self.admit(to: target, at: first) { rule, serverRule in
-                if mine == self.attempt { self.dial(endpoints, target: target, rule: rule, serverRule: serverRule) }
+                guard mine == self.attempt else { return }
+                if let rule, serverRule?.method == "trust", self.passedCheck == nil {
+                    return self.checkPassword(rule: rule, target: target)
+                }
+                self.dial(endpoints, target: target, rule: rule, serverRule: serverRule)
             }
+        }
+    }
+
+    /// Safety: a server that trusts the proxy acts on the startup packet at once, and its options can load a library. So the client must
+    /// pass first.
+    private func checkPassword(rule: AccessRule, target: RouteBoard.Target) {
+        guard let startup, LoginMethod(rule).checksRolePassword else { return refuse(.unsupportedMethod(rule.method)) }
+        endHold(resumed: true)
+        let conversation: Conversation = Conversation(server: nil, client: client, onFailure: conversationFailed)
+        passwordCheck = conversation
+        let exchange: PasswordExchange = PasswordExchange(
+            user: startup.user, node: target.backend.node, client: client, conversation: conversation, roles: host.surroundings.roles,
+            loop: host.loop)
+        exchange.authenticate(allowsMD5: LoginMethod(rule) != .scram) { saved in
+            self.passedCheck = saved
+            self.route()
         }
     }
 
@@ -107,7 +127,7 @@ extension Session {
         let policy: SessionPolicy = board.policy
         let moves: Bool = policy.settings.movesSessions && port == .primary && startup.replication == .none
         let request: Login.Request = Login.Request(
-            startup: startup, node: target.backend.node, rule: rule, serverRule: serverRule, keepsKeys: moves,
+            startup: startup, node: target.backend.node, rule: rule, serverRule: serverRule, passed: passedCheck, keepsKeys: moves,
             isServerTrusted: { policy.trusts(server, as: target.backend.node) })
         login = Login(
             request: request, client: client, conversation: Conversation(server: server, client: client, onFailure: conversationFailed),
@@ -116,7 +136,8 @@ extension Session {
                 self.login = nil
                 self.cancelKeys = (result.cancelKey, result.cancelKey)
                 if moves {
-                    let identity: Successor.Identity = .init(startup: startup, saved: result.saved, usesTLS: self.client.tls != nil)
+                    let identity: Successor.Identity = .init(
+                        startup: startup, address: self.address, saved: result.saved, usesTLS: self.client.tls != nil)
                     self.move = SessionMove(session: self, identity: identity, switchover: self.board.verdict(target).switchover?.id)
                 }
                 self.beginRelay()

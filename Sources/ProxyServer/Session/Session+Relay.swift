@@ -27,6 +27,7 @@ extension Session {
         guard let server else { return }
         phase = .relaying
         server.sink = serverRead
+        (client.isThrottled, server.isThrottled) = (server.hasBacklog, client.hasBacklog)
         if server.inbox.readableBytes > 0 { server.consume().withUnsafeReadableBytes(serverRead) }
         if server.hasInputEnded { return serverClosedInput() }
         judgeRelay()
@@ -51,6 +52,7 @@ extension Session {
         guard client.sink == nil else { return }
         client.sink = clientRead
         if client.inbox.readableBytes > 0 { client.consume().withUnsafeReadableBytes(clientRead) }
+        if phase == .relaying, client.hasInputEnded { clientClosedInput() }
     }
 
     // MARK: server to client
@@ -83,6 +85,7 @@ extension Session {
         if let move, move.isParked { return judgeParked(move, verdict: verdict) }
         if case .goes(let reason, let why) = verdict.fate { return cut(reason, .roleChange(why)) }
         guard phase == .relaying, move?.reading == nil, let server else { return }
+        guard !server.hasInputEnded else { return passClient() }
         if verdict.isDrained, relay.isIdle { return cut(.drain, .draining("server \"\(target.backend.node)\" is drained")) }
         // Only idle sessions wait: one inside a transaction must be able to end it.
         isPaused = verdict.fate == .waits && relay.isIdle
@@ -98,6 +101,7 @@ extension Session {
     func delays(switchover: String, isHolding: Bool) -> Bool {
         // Nobody can tell when a stream of replication or an opaque session is between transactions.
         guard target?.asPrimary == true, startup?.replication == StartupMessage.Replication.none else { return false }
+        guard server?.hasInputEnded != true else { return false }
         if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.reading != nil)) }
         return phase == .relaying && move?.isPrepared(for: switchover) == false
     }
@@ -123,7 +127,9 @@ extension Session {
             move.reset()
             return beginRelay()
         }
-        if let primary = verdict.primary { move.advance(to: primary) }
+        if let primary = verdict.primary { return move.advance(to: primary) }
+        // A failover may lose commits that this client has seen, so it must notice.
+        if verdict.switchover == nil { moveFailed("the switchover has become a failover") }
     }
 
     func move(to successor: Successor) {

@@ -24,6 +24,9 @@ final class Session {
     var target: RouteBoard.Target?
     /// Grows with each choice of a server, so that the outcome of an abandoned one is recognised.
     var attempt: Int = 0
+    /// The proxy's own check of the password, while it runs and after the client has passed it.
+    var passwordCheck: Conversation?
+    var passedCheck: SavedLogin?
     var dialer: ServerDialer?
     var login: Login?
     /// nil until a server has answered, and while the session is parked without one.
@@ -82,11 +85,15 @@ final class Session {
         switch (event, phase) {
         case (.input, .startup): readStartup()
         case (.input, .login): advanceLogin()
+        case (.input, .connecting): passwordCheck?.advance()
         case (.input, .ended): client.consume()
         case (.input, _): break
         case (.drained, .ended): lingerThenClose()
         case (.drained, _): server?.isThrottled = false
         case (.inputEnded, .relaying) where !client.isBroken: clientClosedInput()
+        case (.inputEnded, .holding), (.inputEnded, .connecting), (.inputEnded, .login):
+            // Statements that came right behind the startup packet are still to be run.
+            if client.isBroken || startup == nil || client.inbox.readableBytes == 0 { close() }
         case (.inputEnded, _), (.outputFailed, _): close()
         }
     }
@@ -137,7 +144,7 @@ final class Session {
     // MARK: route
 
     /// Chooses a server by the table in force; also after a hold and after a server failed.
-    private func route() {
+    func route() {
         leaveServer()
         // The table that has ended a wait may be the first to say that TLS ends here.
         if case .passThrough = request, phase == .holding, case .terminate = board.encryption { return beginAnew() }
@@ -195,7 +202,7 @@ final class Session {
         case .startup, .ended: break
         case .holding: route()
         case .connecting:
-            guard let target else { return }
+            guard let target, passwordCheck == nil else { return }
             let verdict: RouteBoard.Verdict = board.verdict(target)
             if verdict.fate != .stays || verdict.isDrained { route() }
         case .login, .relaying: judgeRelay()
