@@ -11,6 +11,7 @@ struct SimSlot: Hashable {
 /// The adapter's part runs the shipped `LogicalSlotPlan`.
 final class SimLogicalSlots {
     private static let segmentBytes: UInt64 = 16 << 20
+    private static let runningTransactionsBytes: UInt64 = 56
 
     private unowned let postgres: SimPostgres
     /// In the state directory.
@@ -22,7 +23,14 @@ final class SimLogicalSlots {
 
     // MARK: PostgreSQL
 
-    func create(_ name: String) { postgres.files.slots[name] = postgres.files.slot(at: postgres.files.flushedEnd) }
+    /// PostgreSQL writes and flushes a record of the running transactions first, so a new slot never begins before an earlier vacuum's
+    /// horizon. That record is modelled only where the flushed position is before such a horizon.
+    func create(_ name: String) {
+        let flushed: Int = postgres.files.flushed
+        let isBehindVacuum: Bool = postgres.files.records[flushed...].contains { Int($0.vacuumHorizon) > flushed }
+        if isBehindVacuum { postgres.writeWAL(bytes: Self.runningTransactionsBytes) }
+        postgres.files.slots[name] = postgres.files.slot(at: postgres.files.flushedEnd)
+    }
 
     func advance(_ name: String, to position: UInt64) {
         guard let slot = postgres.files.slots[name], slot.confirmed <= position, position <= postgres.files.flushedEnd else { return }
