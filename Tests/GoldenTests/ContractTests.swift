@@ -107,6 +107,8 @@ enum CommandSample {
         }
         // Its node may be left out with `--pending` only.
         if entry.words == ["node", "restart"] { words.append("node2") }
+        // It takes a file or a text.
+        if entry.words == ["hba", "set"] { words += ["--rules", "host all all all scram-sha-256"] }
         let names = Set(entry.arguments.map(\.name))
         if names.contains("yes") { words.append("--yes") }
         if names.contains("confirm") { words += ["--confirm", "prod"] }
@@ -122,6 +124,7 @@ enum CommandSample {
         case .size: return "1MiB"
         case .duration: return "1s"
         case .textList: return argument.name == "conditions" ? "leader" : "work_mem=8MB"
+        case .text where argument.name == "address": return "10.0.9.50"
         case .text, .flag, .choice, .name: return argument.name == "addr" ? "unix:///run/x.sock" : "node2"
         }
     }

@@ -46,6 +46,7 @@ extension ScenarioTests {
                 ).last
                 let old: String =
                     "host=127.0.0.1 port=\(scene.primary.postgresPort) dbname=postgres user=pgbastion_rewind password=\(password ?? "")"
+                    + " sslcert=\(state)/none sslrootcert=\(state)/none"
                 try hold(try SimpleQuery.column("SELECT 1", on: old) == ["1"], "the old password does not work at first")
 
                 let rotated: Shell.Result = ClientProgram.run("secrets rotate --yes", on: scene.replica, of: sandbox)

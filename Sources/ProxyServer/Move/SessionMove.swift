@@ -2,13 +2,16 @@ import ClusterModel
 
 /// Moves one session across switchovers (PX15, decision 0053).
 ///
-/// The session is read twice, each time while it is idle. The first reading, before clients are paused, prepares a successor on the
-/// target. The second, when the session is paused, parks it: from then on it no longer needs its server.
+/// The session is read only while it is idle. The first reading, before clients are paused, prepares a successor on the target. A
+/// paused session whose last reading is current is parked: from then on it no longer needs its server.
 final class SessionMove {
     /// Limit: one row of a session's state, such as the text of a prepared statement.
     private static let rowLimit: Int = 16 << 20
     /// Limit: how long a parked session waits for a primary after it has lost its server.
     private static let parkTimeout: Duration = .seconds(60)
+
+    /// A session that has been idle for this long is read again ahead of the pause. Busy ones do not pay for that.
+    private static let quietTime: Duration = .milliseconds(25)
 
     let statements: StatementWatcher = StatementWatcher()
     /// Set while the proxy reads the session's state; the client waits meanwhile.
@@ -20,9 +23,13 @@ final class SessionMove {
     private unowned let session: Session
     private let identity: Successor.Identity
     private var snapshot: SessionSnapshot = SessionSnapshot()
-    /// The switchovers for which the two readings have been made.
+    /// The switchover that need not wait for a first reading any more, and the one for which `snapshot` was read.
     private var preparedFor: String?
-    private var pausedFor: String?
+    private var readFor: String?
+    /// Further readings never delay the switchover's first stage.
+    private var isRereading: Bool = false
+    private var quietTimer: LoopTimer?
+    private var isQuiet: Bool = false
     private var successor: Successor?
     /// The successor was begun after its server had become the primary, so there is no further attempt.
     private var isLastAttempt: Bool = false
@@ -35,17 +42,38 @@ final class SessionMove {
         preparedFor = switchover
     }
 
-    func isPrepared(for switchover: String) -> Bool { preparedFor == switchover && reading == nil && successor?.state != .working }
+    func isPrepared(for switchover: String) -> Bool {
+        preparedFor == switchover && (isRereading || (reading == nil && successor?.state != .working))
+    }
 
-    /// Reads the session if that is due. It must be idle.
+    /// Reads or parks the session if that is due. It must be idle.
     ///
-    /// - Returns: Whether a reading has begun.
-    func readIfDue(for switchover: RoutingTable.Switchover, isPaused: Bool, server: Connection) -> Bool {
-        guard (isPaused ? pausedFor : preparedFor) != switchover.id else { return false }
-        // Only the first reading looks through the database's functions, unless there was none.
-        let scansFunctions: Bool = successor == nil
-        preparedFor = switchover.id
-        if isPaused { pausedFor = switchover.id }
+    /// - Returns: Whether the client must wait for that.
+    func prepare(for switchover: RoutingTable.Switchover, isPaused: Bool, server: Connection) -> Bool {
+        quietTimer?.cancel()
+        let isDue: Bool = isPaused || exchange(&isQuiet, with: false) || preparedFor != switchover.id
+        guard readFor != switchover.id || statements.hasNews else {
+            isParked = isPaused && obstacle == nil
+            if isParked { server.sink = nil }
+            return isParked
+        }
+        if isDue {
+            read(for: switchover, server: server)
+        } else if successor != nil {
+            quietTimer = session.host.loop.schedule(after: Self.quietTime) { [unowned self] in
+                isQuiet = true
+                session.judgeRelay()
+                isQuiet = false
+            }
+        }
+        return isDue
+    }
+
+    private func read(for switchover: RoutingTable.Switchover, server: Connection) {
+        // Only the first reading looks through the database's functions.
+        let scansFunctions: Bool = readFor != switchover.id
+        isRereading = !scansFunctions && (isRereading || successor?.state != .working)
+        (preparedFor, readFor, statements.hasNews) = (switchover.id, switchover.id, false)
         let conversation: Conversation = Conversation(server: server) { [unowned self] failure in
             reading = nil
             session.conversationFailed(failure)
@@ -56,10 +84,9 @@ final class SessionMove {
             conversation.end()
             reading = nil
             server.inboxLimit = ProxyLoop.readSize
-            note(snapshot, target: switchover.target, isPaused: isPaused)
-            session.readingFinished()
+            note(snapshot, target: switchover.target)
+            session.beginRelay()
         }
-        return true
     }
 
     private func read(in conversation: Conversation, scansFunctions: Bool, then: @escaping (SessionSnapshot) -> Void) {
@@ -86,13 +113,12 @@ final class SessionMove {
         }
     }
 
-    private func note(_ snapshot: SessionSnapshot, target: RoutingTable.Backend, isPaused: Bool) {
+    private func note(_ snapshot: SessionSnapshot, target: RoutingTable.Backend) {
         self.snapshot = snapshot
         obstacle = snapshot.obstacle
         guard obstacle == nil else { return dropSuccessor() }
-        isParked = isPaused
         if successor == nil { beginSuccessor(on: target, isLastAttempt: false) }
-        successor?.take(snapshot, unnamedStatement: isPaused ? statements.unnamedStatement : nil)
+        successor?.take(snapshot, unnamedStatement: statements.unnamedStatement)
     }
 
     /// Takes a parked session towards `primary`, and hands it over once the successor there is ready.
@@ -124,8 +150,9 @@ final class SessionMove {
     func reset() {
         reading?.end()
         parkTimer?.cancel()
+        quietTimer?.cancel()
         dropSuccessor()
-        (reading, isParked, obstacle, snapshot, pausedFor) = (nil, false, nil, SessionSnapshot(), nil)
+        (reading, isParked, obstacle, snapshot, readFor) = (nil, false, nil, SessionSnapshot(), nil)
     }
 
     private func dropSuccessor() {

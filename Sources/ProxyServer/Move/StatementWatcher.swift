@@ -9,10 +9,13 @@ final class StatementWatcher {
     var scanner: SettingScanner = SettingScanner()
     /// The body of the Parse message that made the unnamed statement, which a later request may still bind.
     private(set) var unnamedStatement: [UInt8]?
+    /// The client has sent something since this was last cleared.
+    var hasNews: Bool = true
     private var text: [UInt8] = []
     private var isFirstPart: Bool = true
 
     func note(kind: UInt8, piece: UnsafeRawBufferPointer, isLast: Bool) {
+        hasNews = true
         guard kind == Message.Frontend.query || kind == Message.Frontend.parse else { return }
         text.append(contentsOf: piece)
         guard isLast || text.count > Self.partSize else { return }

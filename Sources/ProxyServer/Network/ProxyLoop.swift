@@ -23,19 +23,24 @@ final class ProxyLoop: @unchecked Sendable {
 
     private let epoll: Int32 = pgb_epoll_create()
     private let wakeup: Int32 = pgb_eventfd_create()
+    /// A timeout of `epoll_wait` would start and cancel a kernel timer for every packet.
+    private let alarm: Int32 = pgb_timerfd_create()
+    /// When `alarm` fires; nil if it is not set.
+    private var alarmDeadline: Int64?
     private let submitted: Mutex<[@Sendable () -> Void]> = Mutex([])
     private var deferred: [() -> Void] = []
     private var timers: TimerQueue = TimerQueue()
     private var isRunning: Bool = true
 
     init() {
-        precondition(epoll >= 0 && wakeup >= 0 && pgb_epoll_add(epoll, wakeup, PGB_EPOLLIN, 0) == 0, "no event loop: error \(errno)")
+        precondition([wakeup, alarm].allSatisfy { pgb_epoll_add(epoll, $0, PGB_EPOLLIN, 0) == 0 }, "no event loop: error \(errno)")
         DetachedThread.start { self.run() }
     }
 
     deinit {
         close(epoll)
         close(wakeup)
+        close(alarm)
         readBuffer.deallocate()
     }
 
@@ -78,33 +83,35 @@ final class ProxyLoop: @unchecked Sendable {
         let capacity: Int = 64
         let events: UnsafeMutablePointer<pgb_event> = .allocate(capacity: capacity)
         defer { events.deallocate() }
-        var timeout: Int32 = -1
         while isRunning {
-            let count: Int = Int(pgb_epoll_wait(epoll, events, Int32(capacity), timeout))
+            let count: Int = Int(pgb_epoll_wait(epoll, events, Int32(capacity), -1))
             for index in 0..<max(0, count) {
                 guard let pointer = UnsafeRawPointer(bitPattern: UInt(events[index].token)) else {
-                    takeSubmitted()
+                    wakeUp()
                     continue
                 }
                 Unmanaged<Watcher>.fromOpaque(pointer).takeUnretainedValue().handle(events: events[index].events)
             }
-            timeout = finishBatch()
+            finishBatch()
         }
     }
 
-    private func takeSubmitted() {
+    private func wakeUp() {
+        if pgb_timerfd_drain(alarm) == 1 { alarmDeadline = nil }
         _ = pgb_eventfd_drain(wakeup)
         let tasks: [@Sendable () -> Void] = submitted.withLock { exchange(&$0, with: []) }
         for task in tasks { task() }
     }
 
-    /// - Returns: Milliseconds until the next timer; -1 without one.
-    private func finishBatch() -> Int32 {
+    private func finishBatch() {
         while true {
             while !deferred.isEmpty { for task in exchange(&deferred, with: []) { task() } }
-            guard let deadline = timers.nextDeadline() else { return -1 }
+            guard let deadline = timers.nextDeadline(), deadline < alarmDeadline ?? .max else { return }
             let remaining: Int64 = deadline - pgb_clock_monotonic_ns()
-            if remaining > 0 { return Int32(clamping: (remaining + 999_999) / 1_000_000) }
+            guard remaining <= 0 else {
+                _ = pgb_timerfd_set(alarm, remaining)
+                return alarmDeadline = deadline
+            }
             timers.takeFirst()?()
         }
     }

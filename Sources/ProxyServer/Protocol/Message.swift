@@ -35,7 +35,6 @@ struct Message {
     /// The codes of an authentication request.
     enum Authentication {
         static let ok: Int32 = 0
-        static let cleartext: Int32 = 3
         static let md5: Int32 = 5
         static let sasl: Int32 = 10
         static let saslContinue: Int32 = 11

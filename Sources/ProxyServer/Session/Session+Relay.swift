@@ -90,7 +90,7 @@ extension Session {
         // Only idle sessions wait: one inside a transaction must be able to end it.
         isPaused = verdict.fate == .waits && relay.isIdle
         if let switchover = verdict.switchover {
-            if relay.isIdle, move?.readIfDue(for: switchover, isPaused: isPaused, server: server) == true { return client.sink = nil }
+            if relay.isIdle, move?.prepare(for: switchover, isPaused: isPaused, server: server) == true { return client.sink = nil }
         } else {
             move?.reset()
         }
@@ -107,11 +107,6 @@ extension Session {
     }
 
     // MARK: moving (PX15)
-
-    func readingFinished() {
-        guard move?.isParked == true else { return beginRelay() }
-        if server?.hasInputEnded == true || server?.inbox.readableBytes != 0 { leaveParkedServer() } else { judgeRelay() }
-    }
 
     private func leaveParkedServer() {
         closeServer()
