@@ -29,6 +29,7 @@ from versions import become, place  # noqa: E402
 import test_access  # noqa: E402
 import test_load  # noqa: E402
 import test_pgbouncer  # noqa: E402
+import test_process  # noqa: E402
 import test_state  # noqa: E402
 
 PARTS = {
@@ -38,9 +39,10 @@ PARTS = {
     "state": test_state.session_state,
     "switchovers": test_load.switchovers,
     "restarts": test_load.daemon_restarts,
+    "process": test_process.proxy_process,
     "pgbouncer": test_pgbouncer.documented_configuration,
 }
-NOT_SHORT = {"pgbouncer"}
+NOT_SHORT = {"process", "pgbouncer"}
 
 
 def run_parts(directory, programs, options):

@@ -30,6 +30,7 @@ import Testing
     @Test(arguments: [true, false])
     func `PX14 the primary stops when every proxy is drained, or when the time is over`(drains: Bool) {
         let bench = switching()
+        bench.policy.settings.switchoverDrainTimeout = .milliseconds(500)
         let report: (SwitchoverStage?) -> Void = { stage in
             for node in Array(bench.reports.keys) { bench.reports[node]?.proxy = ProxyReport(stage: stage, movesSessions: true) }
         }
@@ -39,7 +40,7 @@ import Testing
         report(SwitchoverStage(id: "sw", isDrained: false))
         #expect(bench.step().advancedTo == .hold)
         #expect(bench.decide().command == nil)
-        bench.wait(2_900)
+        bench.wait(400)
         #expect(bench.decide().command == nil, "transactions are open")
         if drains { report(SwitchoverStage(id: "sw", isDrained: true)) } else { bench.wait(100) }
         #expect(bench.step().advancedTo == .stop)
