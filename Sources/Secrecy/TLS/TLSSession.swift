@@ -242,7 +242,8 @@ package final class TLSSession {
         // The common name counts only in certificates that have no other names.
         let hasNames = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) >= 0
         let flags = hasNames ? UInt32(X509_CHECK_FLAG_NEVER_CHECK_SUBJECT) : 0
-        if let host, X509_check_host(certificate, host, host.utf8.count, flags, nil) == 1 { return true }
+        // Certificates have no dot at the end of a name.
+        if let host, X509_check_host(certificate, host, host.utf8.count - (host.hasSuffix(".") ? 1 : 0), flags, nil) == 1 { return true }
         guard let address, host == nil || context.acceptsReachedAddress else { return false }
         return X509_check_ip_asc(certificate, address, 0) == 1
     }
