@@ -31,11 +31,13 @@ import test_load  # noqa: E402
 import test_pgbouncer  # noqa: E402
 import test_process  # noqa: E402
 import test_state  # noqa: E402
+import test_tls  # noqa: E402
 
 PARTS = {
     "strings": test_load.connection_strings,
     "access": test_access.differential,
     "identity": test_access.client_identity,
+    "certificates": test_tls.certificates,
     "state": test_state.session_state,
     "switchovers": test_load.switchovers,
     "restarts": test_load.daemon_restarts,
