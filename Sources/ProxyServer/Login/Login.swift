@@ -79,6 +79,10 @@ final class Login {
 
     private func serverAsked(_ message: Message, code: Int32) {
         let isScram: Bool = code == Message.Authentication.sasl && Scram.isOffered(in: message)
+        if code == Message.Authentication.md5, method == .scram {
+            // The role has an MD5 hash, with which a rule for SCRAM admits nobody. Like PostgreSQL, the proxy does not give that away.
+            return passwords.authenticate(allowsMD5: false) { _ in self.conversation.fail(.serverLost) }
+        }
         if !wasChallenged, let refusal = refusal(ofChallenge: code, isScram: isScram) { return conversation.fail(.refused(refusal)) }
         wasChallenged = true
         if isScram, bridgesScram {
@@ -102,8 +106,6 @@ final class Login {
             let isSameRule: Bool = request.serverRule?.method == rule.method && request.serverRule?.options == rule.options
             return isSameRule ? nil : .unsupportedMethod(rule.method)
         }
-        // The role has an MD5 hash, with which a rule for SCRAM admits nobody.
-        if method == .scram { return .wrongPassword(user: request.startup.user) }
         return method.checksRolePassword ? nil : .unsupportedMethod(rule.method)
     }
 
