@@ -70,8 +70,8 @@ final class SessionMove {
     }
 
     private func read(for switchover: RoutingTable.Switchover, server: Connection) {
-        // Only the first reading looks through the database's functions.
-        let scansFunctions: Bool = readFor != switchover.id
+        // The database's functions are looked through once, and again after an obstacle, which may be that this has failed.
+        let scansFunctions: Bool = readFor != switchover.id || obstacle != nil
         isRereading = !scansFunctions && (isRereading || successor?.state != .working)
         (preparedFor, readFor, statements.hasNews) = (switchover.id, switchover.id, false)
         let conversation: Conversation = Conversation(server: server) { [unowned self] failure in
