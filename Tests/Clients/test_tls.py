@@ -39,7 +39,8 @@ def certificates(deployment, _options):
         reload("tls_names: [db.example.com], ")
         string = f"host=db.example.com hostaddr=127.0.0.1 port={node.writes} user={USER} dbname={DATABASE} password={PASSWORD}"
         string += f" sslmode=verify-full sslrootcert={deployment.authority} sslcert={deployment.directory}/none"
-        wait("verify-full accepts the further name", 20, lambda: run(deployment.programs / "psql", "-XAtw", "-c", "SELECT 1", string) == "1")
+        psql = deployment.programs / "psql"
+        wait("verify-full accepts the further name", 20, lambda: run(psql, "-XAtw", "-c", "SELECT 1", string) == "1")
 
         reload("tls_mode: passthrough, ")
         wait("TLS passes through", 20, is_opaque)
