@@ -6,11 +6,11 @@ package enum PortType: String, Sendable, Hashable, Codable, CaseIterable { case 
 
 /// Something the proxy did, for metrics and log lines (PX10). Told on an event loop: the observer must not block.
 package enum ProxyEvent: Sendable, Hashable, Codable {
-    /// A client connected (`proxy_connections_total`, `proxy_connections_active` + 1).
+    /// A client connected (`proxy_connections_total`).
     case accepted(PortType)
-    /// A client is gone (`proxy_connections_active` - 1); told once for each `accepted`.
+    /// A client is gone; told once for each `accepted`.
     case closed(PortType)
-    /// A session is joined to a server (`proxy_backend_connections_active` + 1).
+    /// A session is joined to a server.
     case joined(PortType, backend: NodeName)
     /// The end of a `joined` session.
     case parted(PortType, backend: NodeName)

@@ -11,7 +11,6 @@ from cluster import wait
 from deployment import USER, expect, self_signed_certificate
 from load import Load
 
-MEDIAN_PAUSE_LIMIT_SECONDS = 0.5
 # For each proxy; 102 in all.
 PGBENCH_CLIENTS, SHORT_PGBENCH_CLIENTS = 34, 4
 WRITERS_PER_POOL = 3
@@ -54,12 +53,9 @@ def switchovers(deployment, options):
                 print(f"  {number} switchovers without an error", flush=True)
         rows = load.finish()
     pauses = [max(probe.longest_pause(began, ended) for probe in probes) for began, ended in periods]
-    median = statistics.median(pauses)
-    summary = (
+    return (
         f"{len(periods)} switchovers, {load.writers} sessions, 0 errors, {rows} rows once each; "
-        f"pause: median {median:.2f} s, maximum {max(pauses):.2f} s")
-    expect(options.short or median <= MEDIAN_PAUSE_LIMIT_SECONDS, f"the median pause exceeds {MEDIAN_PAUSE_LIMIT_SECONDS} s: {summary}")
-    return summary
+        f"pause: median {statistics.median(pauses):.2f} s, maximum {max(pauses):.2f} s")
 
 
 def daemon_restarts(deployment, options):

@@ -174,4 +174,15 @@ import Testing
             bench.renew()
         }
     }
+
+    @Test func `PX14 preparing sessions may take longer than the drain, but not forever`() {
+        let bench = switching()
+        for node in Array(bench.reports.keys) { bench.reports[node]?.proxy = ProxyReport(stage: nil, movesSessions: true) }
+        bench.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": nil]
+        #expect(bench.decide().command == nil)
+        bench.wait(9_000)
+        #expect(bench.decide().command == nil)
+        bench.wait(1_000)
+        #expect(bench.step().advancedTo == .hold)
+    }
 }

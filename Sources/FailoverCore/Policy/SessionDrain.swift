@@ -2,6 +2,9 @@ import ClusterModel
 
 /// PX14: whether a switchover has waited long enough for the sessions of the proxies.
 struct SessionDrain {
+    /// Limit: clients still work in this stage, so it may take longer than the drain.
+    private static let preparationTimeout: Duration = .seconds(10)
+
     private let operationID: String
     /// Of the nodes that report now; nil from one whose proxy tells nothing.
     private let proxies: [(node: NodeName, report: ProxyReport?)]
@@ -15,11 +18,10 @@ struct SessionDrain {
         self.settings = settings
     }
 
-    private var isOverdue: Bool { waited >= settings.switchoverDrainTimeout }
-
     /// The sessions that can move have a connection to the target, so that the pause need not include their logins.
     var isPrepared: Bool {
-        isOverdue || proxies.allSatisfy { $0.report?.movesSessions != true || $0.report?.stage?.id == operationID }
+        waited >= Self.preparationTimeout
+            || proxies.allSatisfy { $0.report?.movesSessions != true || $0.report?.stage?.id == operationID }
     }
 
     /// - Returns: The detail of the next phase; nil while the primary must not stop.
@@ -30,6 +32,7 @@ struct SessionDrain {
         let busy: [String] = proxies.filter { $0.report != nil && $0.report?.stage != drained }.map(\.node.rawValue)
         let detail: String = "\(primary?.rawValue ?? "") shuts down"
         if busy.isEmpty { return detail }
+        let isOverdue: Bool = waited >= settings.switchoverDrainTimeout
         return isOverdue ? "\(detail); transactions are still open through the proxy of \(busy.joined(separator: ", "))" : nil
     }
 }

@@ -2,7 +2,7 @@ import ClusterModel
 
 /// Moves one session across switchovers (PX15, decision 0053).
 ///
-/// The session is read only while it is idle. The first reading, before clients are paused, prepares a successor on the target. A
+/// Before clients are paused, a successor logs in to the target; then the session is read, which is possible only while it is idle. A
 /// paused session whose last reading is current is parked: from then on it no longer needs its server.
 final class SessionMove {
     /// Limit: one row of a session's state, such as the text of a prepared statement.
@@ -29,6 +29,7 @@ final class SessionMove {
     /// Further readings never delay the switchover's first stage.
     private var isRereading: Bool = false
     private var quietTimer: LoopTimer?
+    private var rereadingTicket: MoveQueue.Ticket?
     private var isQuiet: Bool = false
     private var successor: Successor?
     /// The successor was begun after its server had become the primary, so there is no further attempt.
@@ -42,8 +43,12 @@ final class SessionMove {
         preparedFor = switchover
     }
 
-    func isPrepared(for switchover: String) -> Bool {
-        preparedFor == switchover && (isRereading || (reading == nil && successor?.state != .working))
+    /// A session that stays busy is not waited for: it is read in the pause.
+    var isPreparing: Bool { !isRereading && (reading != nil || successor?.state == .working) }
+    var isSuccessorReady: Bool { successor?.state == .ready }
+
+    func logIn(for switchover: RoutingTable.Switchover) {
+        if successor == nil, preparedFor != switchover.id { beginSuccessor(on: switchover.target, isLastAttempt: false) }
     }
 
     /// Reads or parks the session if that is due. It must be idle.
@@ -51,7 +56,8 @@ final class SessionMove {
     /// - Returns: Whether the client must wait for that.
     func prepare(for switchover: RoutingTable.Switchover, isPaused: Bool, server: Connection) -> Bool {
         quietTimer?.cancel()
-        let isDue: Bool = isPaused || exchange(&isQuiet, with: false) || preparedFor != switchover.id
+        let isFirstDue: Bool = preparedFor != switchover.id && successor?.state != .working
+        let isDue: Bool = isPaused || exchange(&isQuiet, with: false) || isFirstDue
         guard readFor != switchover.id || statements.hasNews else {
             isParked = isPaused && obstacle == nil
             if isParked { server.sink = nil }
@@ -59,14 +65,19 @@ final class SessionMove {
         }
         if isDue {
             read(for: switchover, server: server)
-        } else if successor != nil {
-            quietTimer = session.host.loop.schedule(after: Self.quietTime) { [unowned self] in
-                isQuiet = true
-                session.judgeRelay()
-                isQuiet = false
-            }
+        } else if successor != nil, readFor == switchover.id, rereadingTicket == nil {
+            quietTimer = session.host.loop.schedule(after: Self.quietTime) { [unowned self] in queueRereading() }
         }
         return isDue
+    }
+
+    private func queueRereading() {
+        rereadingTicket = session.host.moves.enqueue { [unowned self] in
+            isQuiet = true
+            session.judgeRelay()
+            isQuiet = false
+            if reading == nil { rereadingTicket.take()?.release() }
+        }
     }
 
     private func read(for switchover: RoutingTable.Switchover, server: Connection) {
@@ -83,6 +94,7 @@ final class SessionMove {
         read(in: conversation, scansFunctions: scansFunctions) { [unowned self] snapshot in
             conversation.end()
             reading = nil
+            rereadingTicket.take()?.release()
             server.inboxLimit = ProxyLoop.readSize
             note(snapshot, target: switchover.target)
             session.beginRelay()
@@ -151,8 +163,9 @@ final class SessionMove {
         reading?.end()
         parkTimer?.cancel()
         quietTimer?.cancel()
+        rereadingTicket.take()?.release()
         dropSuccessor()
-        (reading, isParked, obstacle, snapshot, readFor) = (nil, false, nil, SessionSnapshot(), nil)
+        (reading, isParked, isRereading, obstacle, snapshot, readFor) = (nil, false, false, nil, SessionSnapshot(), nil)
     }
 
     private func dropSuccessor() {

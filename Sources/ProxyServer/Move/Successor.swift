@@ -35,7 +35,7 @@ final class Successor {
     private var isServerProven: Bool = false
     private var wanted: (snapshot: SessionSnapshot, unnamedStatement: [UInt8]?)
     private var applied: (snapshot: SessionSnapshot, unnamedStatement: [UInt8]?)?
-    private var ticket: LoginQueue.Ticket?
+    private var ticket: MoveQueue.Ticket?
 
     /// - Parameter onChange: Called later, whenever `state` has become `ready` or `failed`.
     init(backend: RoutingTable.Backend, identity: Identity, snapshot: SessionSnapshot, host: LoopSessions, onChange: @escaping () -> Void) {
@@ -44,7 +44,7 @@ final class Successor {
         self.host = host
         self.onChange = onChange
         wanted = (snapshot, nil)
-        ticket = host.logins.enqueue { host.surroundings.resolver.resolve(backend, on: host.loop, then: self.admit) }
+        ticket = host.moves.enqueue { host.surroundings.resolver.resolve(backend, on: host.loop, then: self.admit) }
     }
 
     func take(_ snapshot: SessionSnapshot, unnamedStatement: [UInt8]?) {
@@ -167,7 +167,7 @@ final class Successor {
         state = .working
         var messages: [Message] = []
         if applied?.snapshot != goal.snapshot {
-            if applied != nil {
+            if let applied, applied.snapshot != SessionSnapshot() {
                 messages = [ExtendedQuery.parse(text: Array("DISCARD ALL".utf8))] + ExtendedQuery.run() + [ExtendedQuery.sync]
             }
             messages += goal.snapshot.restoration

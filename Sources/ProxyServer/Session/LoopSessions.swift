@@ -17,26 +17,23 @@ struct SessionSurroundings: Sendable {
 ///
 /// Safety: except for `load`, everything is used on `loop` only.
 final class LoopSessions: @unchecked Sendable {
-    /// How often the sessions are looked at while a switchover waits for them.
-    private static let switchoverInterval: Duration = .milliseconds(2)
-
     let loop: ProxyLoop = ProxyLoop()
     let surroundings: SessionSurroundings
     let board: RouteBoard
-    let logins: LoginQueue
+    let moves: MoveQueue
     /// Clients that have been given to this loop and are not closed.
     let load: Atomic<Int> = Atomic(0)
     var acceptors: [Acceptor] = []
 
     private var sessions: [ObjectIdentifier: Session] = [:]
     private var liveness: LoopTimer?
-    private var switchoverTimer: LoopTimer?
+    private lazy var stageWatch: StageWatch = StageWatch(host: self)
     private var onEmptied: (() -> Void)?
 
     init(surroundings: SessionSurroundings) {
         self.surroundings = surroundings
         board = surroundings.board
-        logins = LoginQueue(loop: loop)
+        moves = MoveQueue(loop: loop)
     }
 
     func note(_ event: ProxyEvent) {
@@ -63,19 +60,10 @@ final class LoopSessions: @unchecked Sendable {
 
     func tableChanged() {
         for session in sessions.values { session.tableChanged() }
-        watchSwitchover()
+        stageWatch.tableChanged()
     }
 
-    /// PX14: tells the board as soon as no session of this loop delays the switchover's present stage.
-    private func watchSwitchover() {
-        switchoverTimer?.cancel()
-        guard let stage = board.switchoverStage else { return }
-        if sessions.values.contains(where: { $0.delays(switchover: stage.id, isHolding: stage.isDrained) }) {
-            switchoverTimer = loop.schedule(after: Self.switchoverInterval, watchSwitchover)
-        } else if board.noteReached(stage, by: ObjectIdentifier(self)) {
-            note(.reached(stage))
-        }
-    }
+    func hasSession(delaying stage: SwitchoverStage) -> Bool { sessions.values.contains { $0.delays(isHolding: stage.isDrained) } }
 
     /// The end of a drain's patience.
     func cutDrained(_ node: NodeName) {

@@ -90,7 +90,12 @@ extension Session {
         // Only idle sessions wait: one inside a transaction must be able to end it.
         isPaused = verdict.fate == .waits && relay.isIdle
         if let switchover = verdict.switchover {
-            if relay.isIdle, move?.prepare(for: switchover, isPaused: isPaused, server: server) == true { return client.sink = nil }
+            move?.logIn(for: switchover)
+            if relay.isIdle, move?.prepare(for: switchover, isPaused: isPaused, server: server) == true {
+                client.sink = nil
+                if let move, move.isParked { judgeParked(move, verdict: verdict) }
+                return
+            }
         } else {
             move?.reset()
         }
@@ -98,12 +103,12 @@ extension Session {
     }
 
     /// Whether the switchover still has a reason to wait for this session (PX14).
-    func delays(switchover: String, isHolding: Bool) -> Bool {
+    func delays(isHolding: Bool) -> Bool {
         // Nobody can tell when a stream of replication or an opaque session is between transactions.
         guard target?.asPrimary == true, startup?.replication == StartupMessage.Replication.none else { return false }
         guard server?.hasInputEnded != true else { return false }
         if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.reading != nil)) }
-        return phase == .relaying && move?.isPrepared(for: switchover) == false
+        return phase == .relaying && move?.isPreparing == true
     }
 
     // MARK: moving (PX15)
@@ -117,6 +122,11 @@ extension Session {
     private func judgeParked(_ move: SessionMove, verdict: RouteBoard.Verdict) {
         if server != nil {
             if case .goes = verdict.fate { return leaveParkedServer() }
+            // The shutdown waits for every server process to exit, so this one begins now.
+            if verdict.fate == .waits, move.isSuccessorReady {
+                server?.write(ByteBuffer(messages: [Message(kind: Message.Frontend.terminate)]))
+                return leaveParkedServer()
+            }
             guard verdict.fate == .stays else { return }
             // The switchover was undone before the primary stopped.
             move.reset()

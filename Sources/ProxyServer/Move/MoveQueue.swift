@@ -1,5 +1,5 @@
-/// Lets only a few of the sessions that move log in at a time, so that they do not overrun the server's backlog.
-final class LoginQueue {
+/// Lets only a few of the sessions that move log in or be read at a time, in order of arrival.
+final class MoveQueue {
     final class Ticket {
         fileprivate var start: (() -> Void)?
         fileprivate var onRelease: (() -> Void)?
@@ -11,7 +11,10 @@ final class LoginQueue {
         }
     }
 
-    private static let concurrency: Int = 16
+    /// While clients work, they must not be starved of CPU. While they wait, only the server's backlog must not overflow.
+    private static let concurrency: (whileClientsWork: Int, whileClientsWait: Int) = (1, 16)
+
+    var areClientsWaiting: Bool = false { didSet { if areClientsWaiting { loop.later(startNext) } } }
 
     private let loop: ProxyLoop
     private var waiting: ArraySlice<Ticket> = []
@@ -29,7 +32,8 @@ final class LoginQueue {
     }
 
     private func startNext() {
-        while running < Self.concurrency, let ticket = waiting.popFirst() {
+        let limit: Int = areClientsWaiting ? Self.concurrency.whileClientsWait : Self.concurrency.whileClientsWork
+        while running < limit, let ticket = waiting.popFirst() {
             guard let start = exchange(&ticket.start, with: nil) else { continue }
             running += 1
             ticket.onRelease = {
