@@ -85,7 +85,7 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=Path)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)} (default: all)")
-    parser.add_argument("--short", action="store_true", help="fewer rounds and clients, no time limit, no Java, Node.js or PgBouncer")
+    parser.add_argument("--short", action="store_true", help="fewer rounds and clients, no Java, Node.js or PgBouncer")
     parser.add_argument("--switchovers", type=int, help="under load (default: 50, with --short 2)")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 31), help="of the generated access rules (default: random)")
     parser.add_argument("--postgres", type=int, default=15, help="major version of the servers (default: 15)")
@@ -114,6 +114,8 @@ def main():
         (tools / "pgbastion").chmod(0o755)
         (directory / "pgbastion").symlink_to(tools / "pgbastion")
         programs = servers.programs(options.postgres)
+        # Only libpq 17 and later can begin with a TLS handshake.
+        options.newest_psql = servers.programs(18) / "psql"
         options.drivers = Drivers(tools, programs, is_short=options.short)
         if {"strings", "switchovers", "restarts"} & set(options.parts):
             options.drivers.install()

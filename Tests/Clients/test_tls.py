@@ -7,7 +7,7 @@ from deployment import DATABASE, PASSWORD, USER, expect, run, self_signed_certif
 from protocol import Connection
 
 
-def certificates(deployment, _options):
+def certificates(deployment, options):
     node = next(node for node in deployment.nodes if node is not deployment.primary())
     original = node.configuration.read_text()
 
@@ -41,6 +41,8 @@ def certificates(deployment, _options):
         string += f" sslmode=verify-full sslrootcert={deployment.authority} sslcert={deployment.directory}/none"
         psql = deployment.programs / "psql"
         wait("verify-full accepts the further name", 20, lambda: run(psql, "-XAtw", "-c", "SELECT 1", string) == "1")
+        direct = f"{string} sslnegotiation=direct channel_binding=require"
+        expect(run(options.newest_psql, "-XAtw", "-c", "SELECT 1", direct) == "1", "direct TLS does not work")
 
         reload("tls_mode: passthrough, ")
         wait("TLS passes through", 20, is_opaque)
@@ -48,4 +50,4 @@ def certificates(deployment, _options):
     finally:
         reload("")
     wait("TLS ends at the proxy again", 20, lambda: not is_opaque())
-    return "the operator's certificate, a mismatched key, proxy.tls_names, pass-through"
+    return "the operator's certificate, a mismatched key, proxy.tls_names, direct TLS, pass-through"
