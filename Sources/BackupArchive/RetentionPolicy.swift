@@ -74,12 +74,12 @@ package struct RetentionPolicy: Sendable, Hashable {
         if minRedundancy == 0 { warnings.append("R12: min_redundancy 0 counts as 1") }
         let group = archives.filter { $0.clusterID == clusterID && $0.series == series && $0.isGood }
         let misdated = Set(group.filter { isMisdated($0, in: group, now) }.map(\.name))
-        for name in misdated.sorted() { warnings.append("R13: \"\(name)\" has a date that cannot be right; it is kept") }
+        for name in misdated.sorted() { warnings.append("R13: \"\(name)\" has an implausible date and is kept") }
         let counted = group.filter { !misdated.contains($0.name) }.sorted { $1.isOlder(than: $0) }
         var reasons = keptByRules(counted)
         for (rank, archive) in counted.enumerated() {
             if rank < max(1, minRedundancy) {
-                reasons[archive.name, default: []].append("R12: only \(rank) newer good archives")
+                reasons[archive.name, default: []].append("R12: only \(rank) newer verified backups")
             }
             if archive.isPinned { reasons[archive.name, default: []].append("R10: pinned") }
             if isYoungReserved(archive, now) { reasons[archive.name, default: []].append("R11: \(series), younger than 30 days") }
@@ -88,9 +88,9 @@ package struct RetentionPolicy: Sendable, Hashable {
             if archive.clusterID != clusterID || archive.series != series {
                 return Decision(name: archive.name, verdict: .ignore, reasons: ["R1: another cluster or series"])
             }
-            if !archive.isGood { return Decision(name: archive.name, verdict: .ignore, reasons: ["R3: not good"]) }
+            if !archive.isGood { return Decision(name: archive.name, verdict: .ignore, reasons: ["R3: not a verified backup"]) }
             if misdated.contains(archive.name) {
-                return Decision(name: archive.name, verdict: .ignore, reasons: ["R13: its date cannot be right"])
+                return Decision(name: archive.name, verdict: .ignore, reasons: ["R13: implausible date"])
             }
             guard let kept = reasons[archive.name] else {
                 return Decision(name: archive.name, verdict: .delete, reasons: ["R8: no rule keeps it"])
@@ -141,7 +141,7 @@ package struct RetentionPolicy: Sendable, Hashable {
         for archive in archives where archive.createdAt.seconds >= newest.createdAt.seconds - keepWithinSeconds && keepWithinSeconds > 0 {
             reasons[archive.name, default: []].append("R7: keep_within")
         }
-        reasons[newest.name, default: []].append("R9: the newest good archive")
+        reasons[newest.name, default: []].append("R9: the newest verified backup")
         return reasons
     }
 

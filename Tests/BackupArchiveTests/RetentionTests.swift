@@ -87,7 +87,7 @@ import Testing
         let plan = try policy.plan(for: [aged(1), aged(0)], clusterID: "c1", series: "default", now: now)
         #expect(plan.decisions.map(\.verdict) == [.delete, .keep])
         #expect(plan.decisions[0].reasons == ["R8: no rule keeps it"])
-        #expect(plan.decisions[1].reasons.contains("R9: the newest good archive"))
+        #expect(plan.decisions[1].reasons.contains("R9: the newest verified backup"))
     }
 
     @Test func `R10: pinned archives stay`() throws {

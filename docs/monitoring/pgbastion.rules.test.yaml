@@ -19,7 +19,7 @@ tests:
               instance: n1
               severity: warning
             exp_annotations:
-              summary: "Raft leadership changed"
+              summary: "A node gained or lost the Raft leadership"
 
   - name: "PGBastionLeadershipChange 2: quiet"
     interval: 1m
@@ -45,7 +45,7 @@ tests:
               instance: n1
               severity: critical
             exp_annotations:
-              summary: "Cluster has fewer than expected nodes"
+              summary: "A node reaches fewer than three Raft members"
 
   - name: "PGBastionNodeDown 2: quiet"
     interval: 1m
@@ -71,7 +71,7 @@ tests:
               node: node2
               severity: warning
             exp_annotations:
-              summary: "Replication lag exceeds 10MB"
+              summary: "A replica is more than 10 MiB behind the primary"
 
   - name: "PGBastionHighReplicationLag 2: quiet"
     interval: 1m

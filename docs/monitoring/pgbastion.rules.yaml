@@ -8,7 +8,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Raft leadership changed"
+          summary: "A node gained or lost the Raft leadership"
 
       - alert: PGBastionNodeDown
         expr: pgbastion_raft_peers_count < 3
@@ -16,7 +16,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Cluster has fewer than expected nodes"
+          summary: "A node reaches fewer than three Raft members"
 
       - alert: PGBastionHighReplicationLag
         expr: pgbastion_replication_lag_bytes > 10485760
@@ -24,7 +24,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Replication lag exceeds 10MB"
+          summary: "A replica is more than 10 MiB behind the primary"
 
   - name: pgbastion-cluster
     rules:

@@ -27,7 +27,7 @@ enum CommandEvents {
                 )
             }
         case .raiseFeatures:
-            effects.log(.info, "membership.proven", "every member has proven the cluster's secret: nobody is let in without it", fields)
+            effects.log(.info, "membership.proven", "all members have authenticated with the cluster secret, which is now required", fields)
         case .setDrained(let node, let drained, _):
             effects.log(.info, "node.drained", drained ? "\(node) is drained" : "\(node) is back in routing", fields)
         case .fenceNode(let node, _, let reason):
