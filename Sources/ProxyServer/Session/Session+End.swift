@@ -59,13 +59,10 @@ extension Session {
 
     /// Gives the server back; the session ends, or goes on with another.
     func leaveServer() {
-        attempt += 1
-        dialer?.cancel()
-        passwordCheck.take()?.end()
-        login?.conversation.end()
+        attempt.take()?.cancel()
         closeServer()
         if let target { board.release(target, port: port, client: address) }
-        (dialer, login, target, isOwnPrimary) = (nil, nil, nil, false)
+        (target, isOwnPrimary) = (nil, false)
     }
 
     func closeServer(resets: Bool = false) {
@@ -96,6 +93,16 @@ extension Session {
         }
         client.endOutput()
         startTimer(Session.halfOpenLimit) { self.finish(with: nil, patiently: true) }
+    }
+
+    func conversationFailed(_ failure: Conversation.Failure) {
+        switch failure {
+        case .serverLost: finish(with: lost)
+        case .refused(let refusal): finish(with: refusal)
+        case .serverError(let error):
+            client.write(ByteBuffer(messages: [error]))
+            finish(with: nil)
+        }
     }
 
     var lost: ProxyRefusal { asOutcome(.serverLost(target?.backend.node.rawValue ?? "")) }

@@ -10,7 +10,7 @@ extension Session {
     }
 
     private func handleServer(_ event: Connection.Event) {
-        if phase == .login { return advanceLogin() }
+        if phase == .login, let attempt { return attempt.advance() }
         if let reading = move?.reading { return reading.advance() }
         // Whatever the server of a parked session says is its shutdown.
         if move?.isParked == true { return leaveParkedServer() }

@@ -4,7 +4,7 @@ import NIOCore
 
 /// One client of the proxy, from its first byte to its end. Lives on one event loop, with both sockets.
 ///
-/// This file chooses a server, `Session+Login.swift` gets the client in, `Session+Relay.swift` passes the bytes, and
+/// This file chooses a server, `ServerAttempt` gets the client in, `Session+Relay.swift` passes the bytes, and
 /// `Session+End.swift` ends it.
 final class Session {
     /// They follow in this order. A session returns to `holding` or `connecting` while the client has heard nothing of a server, and
@@ -22,13 +22,9 @@ final class Session {
     var request: ClientHandshake.Request?
     /// The server this session is counted for.
     var target: RouteBoard.Target?
-    /// Grows with each choice of a server, so that the outcome of an abandoned one is recognised.
-    var attempt: Int = 0
-    /// The proxy's own check of the password, while it runs and after the client has passed it.
-    var passwordCheck: Conversation?
+    var attempt: ServerAttempt?
+    /// The client has passed the proxy's own check of its password.
     var passedCheck: SavedLogin?
-    var dialer: ServerDialer?
-    var login: Login?
     /// nil until a server has answered, and while the session is parked without one.
     var server: Connection?
     var timer: LoopTimer?
@@ -84,8 +80,8 @@ final class Session {
     private func handleClient(_ event: Connection.Event) {
         switch (event, phase) {
         case (.input, .startup): readStartup()
-        case (.input, .login): advanceLogin()
-        case (.input, .connecting): passwordCheck?.advance()
+        case (.input, .login): attempt?.advance()
+        case (.input, .connecting): attempt?.passwordCheck?.advance()
         case (.input, .ended): client.consume()
         case (.input, _): break
         case (.drained, .ended): lingerThenClose()
@@ -152,7 +148,9 @@ final class Session {
         case .to(let target):
             phase = .connecting
             self.target = target
-            connect(to: target)
+            let attempt = ServerAttempt(session: self, target: target)
+            self.attempt = attempt
+            attempt.start()
         case .hold: hold()
         // PX3: the cluster needs a few seconds to notice that its primary is gone.
         case .primaryFailed:
@@ -202,7 +200,7 @@ final class Session {
         case .startup, .ended: break
         case .holding: route()
         case .connecting:
-            guard let target, passwordCheck == nil else { return }
+            guard let target, attempt?.passwordCheck == nil else { return }
             let verdict: RouteBoard.Verdict = board.verdict(target)
             if verdict.fate != .stays || verdict.isDrained { route() }
         case .login, .relaying: judgeRelay()
