@@ -31,7 +31,8 @@ final class SessionPolicy: Sendable {
         let terminates: Bool =
             settings.tlsMode == .terminate || (settings.tlsMode == .auto && table.enforcesAccess && !needsPassThrough(under: table))
         if terminates { return tls.map { .terminate($0.towardsClients) } ?? .decline }
-        return table.isPlain && settings.tlsMode == .auto ? .decline : .passThrough
+        // An upgraded cluster whose servers have only the generated certificate has never offered TLS to clients.
+        return table.isPlain && settings.tlsMode == .auto && !table.enforcesAccess ? .decline : .passThrough
     }
 
     /// The rules of a removed node stay known, so only the servers in rotation count while there is a primary.
