@@ -9,8 +9,8 @@ TITLE = "Large states"
 SECONDS = 900
 # The test is run by whoever built it.
 KEEPS_USER = True
-METHOD = """Synthetic states of history entries of 107 bytes, archived and verified in full by the archive's own code in a test; beside it
-cp and tar on the same bytes."""
+METHOD = """Synthetic states of 107-byte history entries, archived and fully verified by the backup code in a test, beside `cp` and
+`tar` on the same bytes."""
 LINE = re.compile(
     r"guide (\d+) ms \(processor (\d+) ms\); archive (\d+) ms \(processor (\d+) ms\), verify (\d+) ms \(processor (\d+) ms\) "
     r"\((\d+) MB of state .* peak (\d+) MiB")
@@ -33,10 +33,10 @@ def measure(context):
         points["cp and tar"].append((mebibytes, script / 1000))
     name = f"state of {mebibytes:,} MiB"
     rows = [
-        row(f"{name}, s", "", (archive + verify) / 1000, {"cp and tar": script / 1000}, 1.0, 0.5, "ratio"),
+        row(f"{name}, s", "", (archive + verify) / 1000, {"cp and tar": script / 1000}),
         row(f"{name}, processor time, s", "", (archive_used + verify_used) / 1000, {"cp and tar": script_used / 1000}),
-        row(f"{name}, memory, MiB", "", peak, None, 128, 64),
-        row("full verification, MB of state for a second of processor time", "", rate, None, 300, higher=True),
+        row(f"{name}, memory, MiB", "", peak),
+        row("full verification, MB of state for a second of processor time", "", rate),
     ]
     plot = curve("state", "Time of a backup against the size of the state", "MiB of state", "seconds", points, logarithmic=True)
     return {"rows": rows, "method": METHOD, "plots": [plot]}

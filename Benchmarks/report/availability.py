@@ -6,18 +6,19 @@ import time
 
 from autofailover import AutoFailover
 from figures import row, summary
-from patroni import Patroni
+from patroni import Patroni, SynchronousPatroni
 from pgbastion import Pgbastion
 from processes import Failure, together
 from Lab.wire import SQLError
 from writer import Writer
 
-TITLE = "Availability"
+TITLE = "Write downtime and client errors"
 SECONDS = 2400
-METHOD = """A client commits a row every 5 ms through the product's own way in, and connects again at once; the figure is its longest time
-between two acknowledged rows. It enters by a node that stays. Patroni's clients use HAProxy, or name all hosts in their address, as those of
-pg_auto_failover do. A lost node loses all its processes at once; a frozen server stands still with all of its own. "Not in time": not within
-{lose} s of a loss, and {freeze} s of a standstill."""
+METHOD = """A client commits a row every 5 ms through a surviving node and reconnects at once after an error. Write downtime is its longest
+time between two acknowledged rows. Patroni's clients use HAProxy, or list all hosts in the connection string, as pg_auto_failover's do.
+Patroni replicates asynchronously by default; "synchronous" has `synchronous_mode` and HAProxy, and is the one to compare lost rows with. A
+lost node loses all its processes at once; a frozen server has all its processes stopped. "Not in time" means not within {lose} s of a loss,
+or {freeze} s of a freeze."""
 TIGHTENED = "Tightened settings"
 # pgbastion's lease is 1 s; Patroni has the least that its documentation allows (`ttl` 20, `loop_wait` 1, `retry_timeout` 3);
 # pg_auto_failover's monitor looks every second and gives a node up after 3 s.
@@ -37,7 +38,9 @@ def measure(context):
     context.say("clusters")
     makers = [lambda: Pgbastion(context.folder / "pgbastion", context.program)]
     if context.has_rivals:
-        makers += [lambda: Patroni(context.folder / "patroni"), lambda: AutoFailover(context.folder / "autofailover")]
+        makers += [
+            lambda: SynchronousPatroni(context.folder / "synchronous"), lambda: Patroni(context.folder / "patroni"),
+            lambda: AutoFailover(context.folder / "autofailover")]
     subjects = together(*makers)
     for subject in subjects:
         subject.prepare()
@@ -111,11 +114,11 @@ class Series:
         for event, limits in (("switch", (None, 0)), ("restart", (0, 0))):
             ways = self.failed.get(event, {})
             found.append(row(f"{EVENTS[event]}, failed statements", "", ways.get("pgbastion", []), without_ours(ways), *limits))
-        return [*found, row("acknowledged rows that were lost, in all events", "", self.lost.get("pgbastion", []), without_ours(self.lost), 0, 0)]
+        return [*found, row("acknowledged rows lost, in all events", "", self.lost.get("pgbastion", []), without_ours(self.lost), 0, 0)]
 
     def plot(self):
         groups = {EVENTS[event]: {way: summary(gaps) for way, gaps in ways.items()} for event, ways in self.gaps.items() if event != "restart"}
-        return {"name": "outages", "title": "Time without writes, as a client sees it", "unit": "seconds", "groups": groups}
+        return {"name": "outages", "title": "Write downtime", "unit": "seconds", "groups": groups}
 
 
 def without_ours(ways):

@@ -11,9 +11,9 @@ from processes import Failure, kill, run, wait
 
 TITLE = "Backup and restore"
 SECONDS = 600
-METHOD = """Three nodes after {entries} entries of the log. The rival is a shell script: `cp -a`,
-`sha256sum` and `tar -czf` of the Raft directory, which verifies nothing; `pgbastion backup` verifies in full. They take turns. Restore: from
-nothing but the archive until the first node leads the new cluster."""
+METHOD = """Three nodes with {entries} Raft log entries. The rival is a shell script that runs `cp -a`, `sha256sum` and `tar -czf` on the Raft
+directory and verifies nothing; `pgbastion backup` verifies in full. They alternate. The restore is timed from `restore --bootstrap` until the
+first node is the Raft leader. It does not include table data, for which `pgbastion backup drill --data` measures your own RTO."""
 # Read on import, before the measurement changes its user. Empty where the original operations guide is absent.
 SCRIPT = subprocess.check_output([pathlib.Path(__file__).resolve().parent.parent / "baseline.sh"], text=True)
 
@@ -33,11 +33,11 @@ def measure(context):
         ours.append(create(context.folder / f"backup{number}", cluster))
     context.say("restore")
     entries = cluster.state()["raft"]["last_log_index"]
-    restored = restore(context, cluster, context.folder / f"backup{number}")
+    restored = [restore(context, cluster, context.folder / f"backup{number}") for _ in range(context.rounds)]
     # The first pair finds nothing in memory, and does not count.
     rows = [
         row("backup of a small state, ms", "", ours[1:], {"cp and tar": theirs[1:] or None}, 1.0, 0.3, "ratio"),
-        row("restore to the first leader, s", "", restored, None, 5, 1),
+        row("restore of the cluster state, s", "", restored, None, 5, 1),
     ]
     return {"rows": rows, "method": METHOD.format(entries=f"{entries:,}")}
 

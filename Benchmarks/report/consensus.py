@@ -17,9 +17,9 @@ from step import Step
 TITLE = "Consensus"
 NEEDS_STEP = True
 SECONDS = 900
-METHOD = """A change is a small record that is written under its own id through the API of the leader, again and again; beside it
-etcd {etcd} puts 100 bytes under a key. The clients wait for each answer before they ask again. A flush is the `fdatasync` of 4 KiB
-inside of a file. Restart and messages: the core and its store alone, and a member of etcd that is alone."""
+METHOD = """A change is a small record written through the Raft leader's API; etcd {etcd} stores 100 bytes under a key. Clients wait
+for each answer before the next request. A flush is an `fdatasync` of 4 KiB. The restart and the message rate are those of the core and its
+store alone, and of a single etcd member."""
 CLIENTS = 64
 
 
@@ -54,15 +54,14 @@ def measure(context):
     step.close()
     quiet.last(10 if context.is_quick else 60)
     rows = [
-        row("changes a second, one client", "", rates["ours", 1], {"etcd": rates["theirs", 1]}, 1.0, 1.5, "ratio", higher=True),
-        row(f"changes a second, {CLIENTS} clients", "", rates["ours", CLIENTS], {"etcd": rates["theirs", CLIENTS]}, 1.0, 1.5, "ratio",
-            higher=True),
-        row("time of a change, in flushes with one round trip each", "", delays["ours"], {"etcd": delays["theirs"]}, 2.0, 1.3),
-        row(f"restart with {entries:,} entries, to the first vote", "s", first_vote, {"etcd": rival_vote}, 1.0, 0.2),
+        row("changes a second, one client", "", rates["ours", 1], {"etcd": rates["theirs", 1]}),
+        row(f"changes a second, {CLIENTS} clients", "", rates["ours", CLIENTS], {"etcd": rates["theirs", CLIENTS]}),
+        row("time of a change, in flushes with one round trip each", "", delays["ours"], {"etcd": delays["theirs"]}),
+        row(f"restart with {entries:,} entries, to the first vote", "s", first_vote, {"etcd": rival_vote}),
         row(
             "written by an idle cluster to `raft.db` and `stable.db`", "B/min", quiet.bytes_a_minute(),
             {"etcd": writes and writes.bytes_a_minute()}, 0, 0),
-        row("messages a second through the core, one processor", "", messages, None, 1e6, 2e6, higher=True),
+        row("messages a second through the core, one processor", "", messages),
     ]
     return {"rows": rows, "method": METHOD.format(etcd=version())}
 

@@ -12,10 +12,10 @@ from processes import Failure, processor_seconds, proportional_memory, together
 
 TITLE = "Footprint"
 SECONDS = 1200
-METHOD = """Three nodes of each product, idle in the same {seconds} s of each round: pgbastion's daemons, guards and proxies; Patroni, etcd
-and HAProxy; pg_auto_failover with its monitor. Processor time includes all processes of the PostgreSQL servers, where the checks run.
-Memory is the proportional share of a node (PSS), without its server. Programs are timed as whole processes, in turn.
-`status` stands for what each product has for it: `patronictl list`, `pg_autoctl show state`."""
+METHOD = """Three nodes of each product, idle during the same {seconds} s of each round: pgbastion's daemons, guards and proxies;
+Patroni, etcd and HAProxy; pg_auto_failover with its monitor. CPU time includes PostgreSQL, where the health checks run. Memory is the
+proportional set size (PSS) of a node without its server. Commands are timed as whole processes, in turn. `status` stands for
+`patronictl list` and `pg_autoctl show state` too."""
 
 
 def measure(context):
@@ -45,7 +45,7 @@ def measure(context):
 
     rows = [
         row("memory of a node, MiB", "", memory["pgbastion"], beside(memory), 40, 25),
-        row("processor time of three nodes, PostgreSQL included, s/min", "", used["pgbastion"], beside(used), 1, 0.8, limits="ratio"),
+        row("CPU time of three nodes, PostgreSQL included, s/min", "", used["pgbastion"], beside(used), 1, 0.8, limits="ratio"),
         row("of that in PostgreSQL, s/min", "", in_servers["pgbastion"], beside(in_servers)),
         row("`--help`, ms", "", help_times["pgbastion"], beside(help_times), 25, 10),
         row("`status`, ms", "", status_times["pgbastion"], beside(status_times), 40, 15),

@@ -11,8 +11,8 @@ from step import Step
 TITLE = "How cost grows"
 NEEDS_STEP = True
 SECONDS = 1500
-METHOD = """pgbastion alone. The primary's node is lost in clusters of more and more nodes, and with replicas that have received more and more WAL
-and not replayed it; `pgbastion status` as a whole process; commits of the core with its store, on one node."""
+METHOD = """pgbastion alone: write downtime after the loss of the primary's node, by cluster size and by replay lag; the commit time of
+the core and its store on one node; and `pgbastion status` as a whole process."""
 
 
 def measure(context):

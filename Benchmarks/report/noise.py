@@ -15,9 +15,9 @@ SECONDS = 900
 KEEPS_USER = True
 # The lease of new clusters, and a shorter one that says how much room there is.
 LEASES = {"3 s": 3000, "2.5 s": 2500}
-METHOD = """Three machines made of namespaces, under load, for {minutes} minutes: 20 % of the packets between them are lost and the others up to
-100 ms late, every few seconds some process stands still for 1 s, and two programs for each processor do nothing but count. Both clusters run at the
-same time, on the same processors. Counted is whatever begins a failover or stops a server that could write."""
+METHOD = """Three machines in network namespaces run under load for {minutes} minutes. 20 % of their packets are lost and the rest delayed
+by up to 100 ms, a process is stopped for 1 s every few seconds, and two busy loops run per CPU. Both clusters run at the same time. Every
+failover and every demotion of a writable server is counted."""
 
 
 def measure(context):

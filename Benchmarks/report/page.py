@@ -89,7 +89,7 @@ def points(plot):
 def source(found, newest):
     """When it was measured, and on how busy a machine."""
     rounds = f"{found['rounds']} round{'s' if found['rounds'] != 1 else ''}"
-    busy = f"other programs took {found['others'] * 100:.0f} % of the processors"
+    busy = f"other programs took {found['others'] * 100:.0f} % of the CPU time"
     text = f"Measured on {found['when'][:10]}, {rounds}; {busy}."
     if found["run"] != newest["run"]:
         text += NOT_IN_LAST_RUN

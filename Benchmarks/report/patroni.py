@@ -19,6 +19,7 @@ bootstrap:
     loop_wait: 10
     retry_timeout: 10
     maximum_lag_on_failover: 1048576
+    synchronous_mode: {synchronous}
     postgresql: {{use_pg_rewind: true}}
   initdb: [{{encoding: UTF8}}, data-checksums]
   pg_hba: [local all all trust, host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
@@ -53,10 +54,12 @@ listen primary
 """
 # The least that the documentation allows.
 TIGHTENED = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3}
+STANDBY_ROLES = ("replica", "sync_standby")
 
 
 class Patroni(Product):
     name = "Patroni"
+    is_synchronous = False
 
     def __init__(self, folder):
         folder.mkdir()
@@ -68,7 +71,8 @@ class Patroni(Product):
         servers = [f"    server node{at + 1} 127.0.0.1:{self.ports[at]} maxconn 100 check port {self.rest[at]}\n" for at in range(3)]
         for number in self.numbers:
             (folder / f"patroni{number}.yml").write_text(CONFIGURATION.format(
-                number=number, rest=self.rest[number - 1], server=self.ports[number - 1], etcd=hosts, folder=folder, programs=postgres_programs()))
+                number=number, rest=self.rest[number - 1], server=self.ports[number - 1], etcd=hosts, folder=folder, programs=postgres_programs(),
+                synchronous=self.is_synchronous))
             (folder / f"haproxy{number}.cfg").write_text(PROXY.format(port=self.proxies[number - 1]) + "".join(servers))
         self._start_agents(1)
         wait("Patroni's first primary", 60, self.primary)
@@ -116,7 +120,7 @@ class Patroni(Product):
 
     def is_whole(self):
         members = self.members()
-        replicas = [member for member in members if member["role"] == "replica" and member["state"] in ("running", "streaming")]
+        replicas = [member for member in members if member["role"] in STANDBY_ROLES and member["state"] in ("running", "streaming")]
         timelines = {member.get("timeline") for member in members}
         return len(replicas) == 2 and len(members) == 3 and len(timelines) == 1 and self._streams() == 2
 
@@ -131,7 +135,10 @@ class Patroni(Product):
 
     def switch_over(self):
         primary = self.primary()
-        self.ask(primary, "POST", "/switchover", {"leader": f"node{primary}", "candidate": f"node{primary % 3 + 1}"})
+        self.ask(primary, "POST", "/switchover", {"leader": f"node{primary}", "candidate": self.candidate(primary)})
+
+    def candidate(self, primary):
+        return f"node{primary % 3 + 1}"
 
     def tighten(self):
         self.ask(self.primary(), "PATCH", "/config", TIGHTENED)
@@ -139,7 +146,23 @@ class Patroni(Product):
     def entrances(self, away):
         return {
             "Patroni, HAProxy": [("127.0.0.1", self.proxies[away % 3])],
-            "Patroni, hosts in the address": [("127.0.0.1", port) for port in self.ports]}
+            "Patroni, host list": [("127.0.0.1", port) for port in self.ports]}
+
+
+class SynchronousPatroni(Patroni):
+    """With `synchronous_mode`: like pgbastion's default, a commit waits for one replica."""
+
+    name = "Patroni, synchronous"
+    is_synchronous = True
+
+    def candidate(self, primary):
+        return next((member["name"] for member in self.members() if member["role"] == "sync_standby"), None)
+
+    def is_whole(self):
+        return super().is_whole() and self.candidate(self.primary()) is not None
+
+    def entrances(self, away):
+        return {self.name: super().entrances(away)["Patroni, HAProxy"]}
 
 
 def version():

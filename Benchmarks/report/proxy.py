@@ -58,6 +58,8 @@ server_tls_ca_file = {certificates}/authority.crt
 """
 # What an idle session takes of the server's machine, with a margin.
 BYTES_A_SESSION = 1_700_000
+# The proxy keeps these back when it derives its session limit from the limit of open files.
+RESERVED_FILES = 1024
 
 
 class Way:
@@ -112,9 +114,8 @@ def measure(context):
                 found[figure, way.has_tls][way.name].append(step(way))
     context.say("idle sessions")
     count = make_room(cluster, wanted=300 if context.is_quick else 10_000)
-    few = min(count, 1000)
-    rival_memory = idle_memory(haproxy, few)
-    memory, lost, grown = hold_sessions(ours, few, count, hold)
+    rival_memory = idle_memory(haproxy, min(count, 1000))
+    memory, lost, grown = hold_sessions(context, ours, count, hold)
 
     def compared(title, figure, has_tls, must=None, goal=None, higher=False):
         rivals = dict(found[figure, has_tls])
@@ -228,7 +229,7 @@ def available():
 def make_room(cluster, wanted):
     """Restarts the server with room for as many of the wanted sessions as this machine holds, and returns their number."""
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-    count = min(wanted, int((available() - 4e9) / BYTES_A_SESSION), files // 2 - 300)
+    count = min(wanted, int((available() - 4e9) / BYTES_A_SESSION), (files - RESERVED_FILES) // 2 - 10)
     cluster.ask("pgconfig", "set", f"max_connections={count + 200}", "--yes")
     cluster.ask("node", "restart", "node1", "--postgres", "--yes", within=120)
     cluster.wait_whole()
@@ -260,29 +261,27 @@ def megabytes_used(way):
     return resident_memory(way.processes) * 1.048576
 
 
-def weigh_sessions(way, count):
-    """Opens idle sessions. Returns them, and the proxy's MB for a thousand."""
+def idle_memory(way, count):
+    """The proxy's MB for a thousand idle sessions."""
     before = megabytes_used(way)
     sessions = open_sessions(way.port, count)
     if len(sessions) < count:
         raise Failure(f"{way.name} held {len(sessions)} of {count} sessions")
-    return sessions, (megabytes_used(way) - before) * 1000 / count
-
-
-def idle_memory(way, count):
-    sessions, memory = weigh_sessions(way, count)
+    memory = (megabytes_used(way) - before) * 1000 / count
     for session in sessions:
         session.close()
     return memory
 
 
-def hold_sessions(way, few, most, seconds):
-    """MB for a thousand sessions, how many of `most` were refused or lost, and the MB by which the proxy grew while it held them."""
-    sessions, memory = weigh_sessions(way, few)
-    sessions += open_sessions(way.port, most - few)
+def hold_sessions(context, way, count, seconds):
+    """MB for a thousand sessions, how many were refused or lost, and the MB by which the proxy grew while it held them."""
+    before, sessions = megabytes_used(way), []
+    for opened in range(0, count, 1000):
+        sessions += open_sessions(way.port, min(1000, count - opened))
+        context.say(f"{len(sessions):,} of {count:,} idle sessions")
     full = megabytes_used(way)
     time.sleep(seconds)
-    grown, lost = megabytes_used(way) - full, most - are_silent(sessions)
+    grown, lost = megabytes_used(way) - full, count - are_silent(sessions)
     for session in sessions:
         session.close()
-    return memory, lost, max(0, grown)
+    return (full - before) * 1000 / count, lost, max(0, grown)
