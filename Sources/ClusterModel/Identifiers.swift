@@ -22,30 +22,32 @@ extension TextCoded {
     }
 }
 
-/// The name of a node: safe as a DNS label, as a replication slot (with `_` for `-`) and as a host name (K02).
+/// The name of a node: safe in a path, in a command and, as `slotName`, for a replication slot (K02).
 package struct NodeName: Hashable, Comparable, Sendable, TextCoded, CodingKeyRepresentable {
     package static let kindOfText = "a node name"
+    package static let pattern: String = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$"
+    /// `pattern` in words.
+    package static let form: String = "1 to 63 letters, digits, \".\", \"_\" and \"-\", with a letter or digit at both ends"
     package let rawValue: String
 
-    /// nil when `text` is not `[a-z0-9]([a-z0-9-]*[a-z0-9])?` of at most 63 characters.
+    /// nil when `text` does not match `pattern`.
     package init?(_ text: String) {
         guard NodeName.isValid(text) else { return nil }
         rawValue = text
     }
 
     package static func isValid(_ text: String) -> Bool {
+        func isWord(_ b: UInt8) -> Bool { (b >= 48 && b <= 57) || (b >= 65 && b <= 90) || (b >= 97 && b <= 122) }
         let bytes = Array(text.utf8)
-        guard let first = bytes.first, let last = bytes.last, bytes.count <= 63 else { return false }
-        let hyphen = UInt8(ascii: "-")
-        guard first != hyphen, last != hyphen else { return false }
-        return bytes.allSatisfy { b in
-            (b >= UInt8(ascii: "a") && b <= UInt8(ascii: "z")) || (b >= UInt8(ascii: "0") && b <= UInt8(ascii: "9"))
-                || b == hyphen
-        }
+        guard let first = bytes.first, let last = bytes.last, bytes.count <= 63, isWord(first), isWord(last) else { return false }
+        return bytes.allSatisfy { isWord($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "_") }
     }
 
-    /// The name of this node's physical replication slot.
-    package var slotName: String { String(rawValue.map { $0 == "-" ? "_" : $0 }) }
+    /// Programs below `FeatureLevel.nodeNames` can decode no other name.
+    package var isDNSLabel: Bool { !rawValue.contains { $0 == "." || $0 == "_" || $0.isUppercase } }
+
+    /// The name of this node's physical replication slot. Patroni gives a member's slot the same one.
+    package var slotName: String { String(rawValue.lowercased().map { $0 == "-" || $0 == "." ? "_" : $0 }) }
     package var description: String { rawValue }
     package static func < (a: NodeName, b: NodeName) -> Bool { a.rawValue < b.rawValue }
     package var codingKey: any CodingKey { TextKey(rawValue) }

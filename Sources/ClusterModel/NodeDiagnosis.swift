@@ -68,6 +68,8 @@ package struct MachineFacts: Sendable, Codable, Hashable {
     package var daemonIsInstalled: Bool?
     /// Programs of `hooks` that this user cannot run, each with its key; nil from a version that did not look.
     package var unusableHooks: [String]?
+    /// Why another HA manager may control the data directory; nil from a version that did not look.
+    package var otherManagers: [String]?
     package init() {}
 }
 

@@ -7,9 +7,9 @@ package struct FileProblem: Error, Sendable, Hashable {
 }
 
 /// Reads whole files of a limited size.
-enum SmallFile {
+package enum SmallFile {
     /// - Throws: when `path` is missing, unreadable, a directory, or holds more than `limit` bytes.
-    static func read(_ path: String, limit: Int) throws(FileProblem) -> [UInt8] {
+    package static func read(_ path: String, limit: Int) throws(FileProblem) -> [UInt8] {
         // O_NONBLOCK: a FIFO in the place of a file must not hang the reader.
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else { throw systemProblem() }

@@ -13,6 +13,7 @@ extension BastionNode {
         context.requiresWatchdog = policy.settings.requiresWatchdog
         context.promotion = promotionPermission
         context.permanentSlots = policy.settings.permanentSlots
+        context.inheritedStandbys = policy.settings.inheritedStandbys
         context.promoteTimeout = policy.settings.promoteTimeout
         return context
     }

@@ -4,12 +4,14 @@ import Testing
 @testable import ClusterModel
 
 @Suite struct IdentifiersTests {
-    @Test func `K02 a node name is a DNS label`() {
-        for name in ["a", "node1", "node-1", "0", String(repeating: "a", count: 63)] { #expect(NodeName(name) != nil) }
-        for name in ["", "-a", "a-", "Node", "a_b", "a.b", "é", "a b", String(repeating: "a", count: 64)] {
+    @Test func `K02 a node name may be a host name`() {
+        for name in ["a", "node1", "node-1", "0", "Pg_1.dc", String(repeating: "a", count: 63)] { #expect(NodeName(name) != nil) }
+        for name in ["", "-a", "a-", "..", "_a", "a.", "a/b", "é", "a b", String(repeating: "a", count: 64)] {
             #expect(NodeName(name) == nil, "\(name)")
         }
         #expect(NodeName("node-1")?.slotName == "node_1")
+        #expect(NodeName("Pg_1.dc")?.slotName == "pg_1_dc")
+        #expect(["node-1", "Node", "a_b", "a.b"].map { NodeName($0)?.isDNSLabel } == [true, false, false, false])
     }
 
     @Test func `a wrong node name in JSON is an error`() throws {

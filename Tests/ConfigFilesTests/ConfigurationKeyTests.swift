@@ -34,9 +34,9 @@ import Testing
                 == true)
     }
 
-    @Test func `K02 the name is required and must be a DNS label`() {
+    @Test func `K02 the name is required and must be usable as a host name`() {
         #expect(errors("node: {address: 10.0.1.1}").first?.contains("\"node.name\" is missing") == true)
-        for name in ["Node1", "-a", "a-", "a.b", "a_b", String(repeating: "a", count: 64)] {
+        for name in ["-a", "a-", "a/b", "a_", String(repeating: "a", count: 64)] {
             let found = errors("node: {name: \(name), address: 10.0.1.1}")
             #expect(found.count == 1)
             #expect(found.first?.hasPrefix("1:14: \"node.name\" is ") == true)
@@ -209,7 +209,7 @@ import Testing
 
     @Test func `K15 all errors are reported at once, with line and column`() {
         let text = """
-            node: {name: Node1}
+            node: {name: node/}
             raft:
               bind_prot: 8300
               bind_port: x
@@ -222,7 +222,7 @@ import Testing
         #expect(
             found == [
                 "1:1: \"node.address\" is missing (add the address at which the other nodes reach this one)",
-                "1:14: \"node.name\" is \"Node1\", which is not a node name: 1 to 63 of a-z, 0-9 and \"-\", with a letter or digit at both ends",
+                "1:14: \"node.name\" is \"node/\", which is not a node name: \(NodeName.form)",
                 "3:3: unknown key \"raft.bind_prot\" (did you mean \"bind_port\"?)",
                 "4:14: \"raft.bind_port\" is \"x\", which is not a port from 1 to 65535",
                 "5:1: unknown key \"raft2\" (did you mean \"raft\"?)",

@@ -21,7 +21,7 @@ import Testing
         ("peer add", "Missing expected argument"),
         ("peer add node3", "Missing expected argument"),
         ("peer add node3 10.0.1.3 extra", "Unexpected argument 'extra'"),
-        ("peer add Node3 10.0.1.3", "it must be a node name"),
+        ("peer add node3_ 10.0.1.3", "it must be a node name"),
         ("switchover node2 --max-lag ten", "it must be a size"),
         ("status --timeout soon", "it must be a duration"),
         ("switchover --to node2 --to node3", "takes one value, and 'node2' was given as well"),

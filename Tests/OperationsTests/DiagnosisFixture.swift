@@ -53,6 +53,7 @@ extension BrokenFact {
     /// One for every check that can fail.
     static let all: [BrokenFact] = [
         .facts("local.user") { $0.machine.serviceUser = "bob" },
+        .facts("local.other_manager") { $0.machine.otherManagers = ["Patroni (PID 700) manages the server"] },
         .facts("local.data_dir_owner") { $0.machine.directories[0].owner = "root" },
         .facts("local.data_dir_mode") { $0.machine.directories[0].mode = 0o755 },
         .facts("local.disk_space") { $0.machine.directories[1].freeBytes = 100 << 20 },

@@ -20,6 +20,8 @@ import Testing
         #expect(fields(RecoverInput.self) == parameters(RecoveryOperations.raftRecover))
         #expect(fields(ResetInput.self) == parameters(RecoveryOperations.nodeReset))
         #expect(fields(ConfigInitInput.self) == parameters(RecoveryOperations.configInit))
+        #expect(fields(MigratePatroniInput.self) == parameters(MigrationOperations.patroni))
+        #expect(fields(MigrateStepInput.self) == parameters(MigrationOperations.step))
         #expect(
             fields(BackupInput.self).union(fields(BackupDrillInput.self))
                 == Set(BackupOperations.definitions.flatMap { $0.parameters.map(\.name) }))

@@ -18,6 +18,7 @@ import Testing
 
     /// What is shipped, in the order of the operations guide, and the variant of rolling-upgrade.
     private static let names = [
+        "migrate-from-patroni",
         "bootstrap-first-node", "add-node", "remove-node", "failover", "switchover", "change-setting", "maintenance-window", "backup-now",
         "backup-drill",
         "rejoin-node", "restore-complete-loss", "restore-point-in-time", "recover-lost-quorum", "primary-data-corruption",

@@ -39,6 +39,8 @@ struct ConfigurationText: Sendable {
         }
     }
 
+    mutating func set(key: String, to node: YAMLNode) { values[key] = node }
+
     mutating func removeKeys(startingWith prefix: String) { values = values.filter { !$0.key.hasPrefix(prefix) } }
 
     mutating func replaceBindAddress(_ former: String, with address: String) {
@@ -108,7 +110,8 @@ struct ConfigurationText: Sendable {
         switch node.content {
         case .scalar(let text, let plain): plain && (isPlain(text) || text.contains("{name: ")) ? text : quoted(text)
         case .sequence(let elements): "[" + elements.map { yaml($0) }.joined(separator: ", ") + "]"
-        case .mapping(let entries): "{" + entries.map { "\($0.key): \(yaml($0.value))" }.joined(separator: ", ") + "}"
+        case .mapping(let entries):
+            "{" + entries.map { "\(isPlain($0.key) ? $0.key : quoted($0.key)): \(yaml($0.value))" }.joined(separator: ", ") + "}"
         case .invalid: "null"
         }
     }

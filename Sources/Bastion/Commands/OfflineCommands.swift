@@ -63,6 +63,21 @@ package struct OfflineCommands: Sendable {
             } run: { () throws(BastionError) in
                 try await task.run()
             }
+        case MigrationOperations.patroni.name:
+            let task = PatroniImport(input: try JSONText.decode(MigratePatroniInput.self, from: input), configurationPath: configurationPath)
+            return Work { () throws(BastionError) in
+                throw BastionError(.usage, "without --write, migrate patroni changes nothing")
+            } run: { () throws(BastionError) in
+                try await task.run()
+            }
+        case MigrationOperations.step.name:
+            let task = MigrationStepCommand(
+                input: try JSONText.decode(MigrateStepInput.self, from: input), configurationPath: configurationPath)
+            return Work { () throws(BastionError) in
+                task.rehearsal
+            } run: { () throws(BastionError) in
+                try await task.run()
+            }
         default:
             return Work { () throws(BastionError) in
                 let plan = try await run(operation.name, input: input, dryRun: true)

@@ -133,6 +133,7 @@ extension NodeConfiguration {
         p.requiresWatchdog = watchdog.mode == .required
         p.asksBeforePromotion = !hooks.beforePromotion.isEmpty
         p.permanentSlots = postgresql?.permanentSlots ?? []
+        p.inheritedStandbys = MigrationRecord.load(for: self)?.standbys
         p.tags = node.tags
         p.standbyUpstream = standbyCluster.map { StandbyUpstream(host: $0.host.text, port: $0.port.number, slot: $0.slot) }
         switch failover.onPostmasterCrash {

@@ -35,6 +35,7 @@ struct MachineInspection {
         result.machine.unusableHooks = configuration.hooks.programs.filter { access($0.arguments[0], X_OK) != 0 }.map {
             "hooks.\($0.key): \($0.arguments[0])"
         }
+        result.machine.otherManagers = OtherManagerCheck(configuration: configuration).refusal.map { [$0.message] } ?? []
         result.machine.crashes = CrashReports(configuration.node.stateDirectory).known
         result.ports = PortInspection(configuration: configuration, isDaemon: isDaemon).ports()
         result.certificates = certificates(configuration)

@@ -35,11 +35,14 @@ struct NodeStart: Sendable {
             }
             return
         }
+        if let refusal = OtherManagerCheck(configuration: configuration).refusal { throw refusal }
         joins = configuration.raft.join
         guard configuration.raft.bootstrap || policy.lastAction == .forced else { return }
         rejoins = files.record.map { $0.node == configuration.node.name } ?? (policy.refusal != nil)
         bootstrapRefusal = policy.refusal
-        if bootstrapRefusal == nil {
+        // In a migration, Patroni has just vouched for this primary, and load balancers are waiting for the API.
+        let isTakenOver: Bool = policy.lastAction == .configured && MigrationRecord.load(for: configuration) != nil
+        if bootstrapRefusal == nil, !isTakenOver {
             try await FoundingCheck.requireSupported(configuration)
             let check: BootstrapCheck = BootstrapCheck(configuration: configuration)
             if let member = try await check.runningMember(at: knownAddresses, ignoresStrangers: policy.lastAction == .forced) {

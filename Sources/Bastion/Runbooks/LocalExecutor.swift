@@ -12,7 +12,7 @@ struct LocalExecutor: Sendable {
     static func serves(_ operation: String) -> Bool { definition(operation) != nil }
 
     private static func definition(_ operation: String) -> OperationDefinition? {
-        (BackupOperations.definitions + RecoveryOperations.steps).first { $0.name == operation }
+        (BackupOperations.definitions + RecoveryOperations.steps + [MigrationOperations.patroni]).first { $0.name == operation }
     }
 
     func run(_ call: OperationInvocation, node: String?) async -> Result<JSONValue, BastionError> {

@@ -16,7 +16,7 @@ enum ValueText {
             argument.choices.contains(text) ? nil : "it must be one of \(argument.choices.joined(separator: ", "))"
         case .nodeName:
             NodeName.isValid(text)
-                ? nil : "it must be a node name: lower-case letters, digits and hyphens, at most 63 characters"
+                ? nil : "it must be a node name: \(NodeName.form)"
         case .text, .name, .address, .flag, .textList:
             nil
         }

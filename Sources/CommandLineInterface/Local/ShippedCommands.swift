@@ -10,6 +10,7 @@ extension OperationDefinition {
             .sandboxDemo, .sandboxMeasure, .guardProcess,
         ] + BackupOperations.definitions + runbookFileCommands + runbookRunCommands + contextCommands + alertCommands
         + [RecoveryOperations.restore, RecoveryOperations.raftRecover, RecoveryOperations.nodeReset, supportBundle]
+        + MigrationOperations.commands
 
     package static let serve = OperationDefinition.local(
         "serve", "run the daemon in the foreground",

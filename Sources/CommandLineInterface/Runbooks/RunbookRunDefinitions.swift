@@ -93,7 +93,8 @@ extension OperationDefinition {
 
     package static let runbookRollback = OperationDefinition.local(
         "runbook.rollback", "undo the finished steps of a run, the last one first",
-        parameters: [runID, yes, report, runbookDirectory], examples: ["pgbastion runbook rollback 20260217T020000Z-switchover-1a2b"],
+        parameters: [runID, ssh, sshHost, yes, report, runbookDirectory],
+        examples: ["pgbastion runbook rollback 20260217T020000Z-switchover-1a2b"],
         errorCodes: [.incomplete, .failed, .notFound, .locked], isConnected: true)
 
     package static let runbookAbort = OperationDefinition.local(

@@ -80,7 +80,7 @@ extension ConfigurationKey {
 
     static let nodeKeys: [ConfigurationKey] = [
         Self(
-            "node.name", \.node.name, .nodeName, "name in the cluster; also that of the replication slot, with _ for -", .required,
+            "node.name", \.node.name, .nodeName, "name in the cluster; its replication slot has it in lower case, with _ for - and .", .required,
             example: "node1"),
         Self(
             "node.address", \.node.address, .host,
@@ -162,8 +162,7 @@ extension ConfigurationKey {
 
 extension ValueKind where Value == NodeName {
     fileprivate static var nodeName: ValueKind {
-        let expected = "a node name: 1 to 63 of a-z, 0-9 and \"-\", with a letter or digit at both ends"
-        return ValueKind(expected, .pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")) { text, _ in NodeName(text) }
+        ValueKind("a node name: \(NodeName.form)", .pattern(NodeName.pattern)) { text, _ in NodeName(text) }
     }
 }
 

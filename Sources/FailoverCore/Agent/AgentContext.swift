@@ -20,6 +20,7 @@ package struct AgentContext: Sendable {
     package var promotion = PromotionPermission.granted
     /// Slots that the configuration asks for.
     package var permanentSlots: [PermanentSlot] = []
+    package var inheritedStandbys: InheritedStandbys?
     /// The Raft leader abandons a promotion that takes longer.
     package var promoteTimeout: Duration = .seconds(10)
     package init(

@@ -78,7 +78,9 @@ extension NodeAgent {
         }
         let synchronous = c.state.synchronous
         let names: String
-        if c.isAppointed, c.state.primary?.phase == .serving {
+        if let inherited = c.inheritedStandbys, inherited.applies(to: synchronous) {
+            names = inherited.standbyNames(cluster: cluster.id)
+        } else if c.isAppointed, c.state.primary?.phase == .serving {
             names = synchronous.current?.standbyNames(cluster: cluster.id, mode: synchronous.mode) ?? ""
         } else {
             // SE8: replicas always carry the placeholder, so a new primary's commits wait from the first one on, until it serves.

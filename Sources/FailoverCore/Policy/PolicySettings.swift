@@ -29,6 +29,8 @@ package struct PolicySettings: Sendable, Hashable {
     package var asksBeforePromotion = false
     /// `postgresql.permanent_slots`.
     package var permanentSlots: [PermanentSlot] = []
+    /// Set while this node is being taken over from another HA manager that replicated synchronously.
+    package var inheritedStandbys: InheritedStandbys?
 
     // Limits that are not configurable.
     /// DE3: for how long every witness must say that the server hangs.

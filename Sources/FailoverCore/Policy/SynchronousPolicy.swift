@@ -34,6 +34,10 @@ package enum SynchronousPolicy {
         let rule = AckRule(
             token: primary.token, primary: current.primary, members: mode == .off ? [] : members, required: required)
         guard rule != current || mode != state.synchronous.mode else { return nil }
+        // The cluster's first rule must be no weaker than the inherited one that it replaces.
+        if let inherited = settings.inheritedStandbys, inherited.applies(to: state.synchronous), required < inherited.required {
+            return nil
+        }
         // D20: strict waits for as many as were asked for; fewer would be refused.
         if mode == .strict && required < state.synchronous.wanted { return nil }
         return .beginSyncChange(

@@ -49,6 +49,7 @@ struct MembershipPlanner: RequestPlanner {
                     .removed, "node \"\(name)\" was removed and still has its old state",
                     hint: "run `pgbastion node reset` on \(name), then add it again"))
         }
+        if let objection = objection(toName: name) { return .refuse(objection) }
         var record = NodeRecord(
             name: name, memberID: peer.memberID, host: host, raftPort: port, postgresPort: peer.postgresPort,
             kind: peer.kind, tags: peer.tags, learnerOnly: learnerOnly)
@@ -79,6 +80,18 @@ struct MembershipPlanner: RequestPlanner {
         }
         review.ask("node.unused", nil)
         return .addPeer(record, replacing: known?.memberID == peer.memberID ? nil : known)
+    }
+
+    /// K02: every member must be able to decode the name, and no two may share a replication slot.
+    private func objection(toName name: NodeName) -> BastionError? {
+        guard name.isDNSLabel || state.featureLevel >= FeatureLevel.nodeNames else {
+            return .refusal(
+                "node.unused", "version 1.0.0 cannot read the name \"\(name)\"",
+                "run `pgbastion upgrade finalize` first, or use only a-z, 0-9 and \"-\"")
+        }
+        return state.sortedNodes.first { $0.name != name && $0.name.slotName == name.slotName }.map { other in
+            .refusal("node.unused", "node \"\(other.name)\" already has the replication slot \"\(name.slotName)\"", "choose another name")
+        }
     }
 
     func promote(_ name: NodeName, review: inout ChangeReview) -> RequestDecision {

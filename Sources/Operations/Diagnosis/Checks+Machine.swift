@@ -42,6 +42,13 @@ extension DiagnosisCheck {
             return mode & 0o077 == 0 ? .ok("\(raft.path) has mode \(octal(mode))") : .fail("\(raft.path) has mode \(octal(mode))")
         },
         machine(
+            "local", "other_manager", .error, before: true, asks: "no other HA manager controls the data directory",
+            hint: "from Patroni, use the runbook migrate-from-patroni; stop and disable any other manager on all nodes"
+        ) { facts in
+            guard let managers = facts.machine.otherManagers else { return .skipped("the node did not look") }
+            return managers.isEmpty ? .ok("no other HA manager was found") : .fail(managers.joined(separator: "; "))
+        },
+        machine(
             "local", "disk_space", .error, before: true, asks: "at least 5 % and 1 GiB are free where state and data are",
             hint: "free some space; a full disk stops PostgreSQL and the log of the cluster"
         ) { facts in

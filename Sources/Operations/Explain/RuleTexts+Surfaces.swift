@@ -2,7 +2,7 @@
 extension RuleTable {
     static let surfaces = """
         K01 the configuration version defaults to 1; a newer one is rejected, naming the supported version
-        K02 a node's name is a DNS label, used everywhere: in Raft, as slot name and as host name
+        K02 a node's name is used everywhere: in Raft, as host name and, in lower case with underscores, as slot name
         K03 a node's address is required: IPv4, IPv6 or a host name
         K04 the Raft directory has a default, and only one daemon can use it at a time
         K05 the Raft port defaults to 8300

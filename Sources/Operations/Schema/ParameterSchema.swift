@@ -61,7 +61,7 @@ package enum ParameterSchema {
             return text(limits.form == nil ? ParameterLimits(form: form) : limits)
         case .name: return [("type", .string("string")), ("pattern", .string("^[A-Za-z0-9._-]{1,64}$"))]
         case .nodeName:
-            return [("type", .string("string")), ("pattern", .string("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+            return [("type", .string("string")), ("pattern", .string(NodeName.pattern))]
         case .choice: return [("type", .string("string")), ("enum", .array(parameter.choices.map(JSONValue.string)))]
         case .duration: return [("type", .string("string")), ("pattern", .string(durationPattern(limits)))]
         case .size:

@@ -59,8 +59,10 @@ struct SecretStore: Sendable {
     /// - Parameter forReceiver: nil leaves the receiver's file as it is.
     func writePassfiles(forReceiver: Bool?, lasting: Bool = true) throws(BastionError) {
         guard let secrets = try load() else { return }
+        // A password that was kept from Patroni may contain the file's separator.
+        let replicationPassword: String = secrets.replicationPassword.replacing("\\", with: "\\\\").replacing(":", with: "\\:")
         let text = """
-            *:*:*:\(input.replicationUser):\(secrets.replicationPassword)
+            *:*:*:\(input.replicationUser):\(replicationPassword)
             *:*:*:\(input.rewindUser):\(secrets.rewindPassword)
 
             """

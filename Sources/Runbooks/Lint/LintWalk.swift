@@ -60,7 +60,10 @@ struct LintWalk {
         // Its own outputs are there when it is checked and undone.
         finished.insert(step.id.value)
         if let expect = step.expect { check(expect) }
-        if case .run(let call)? = step.undo?.value { check(call, isSandbox: false) }
+        if case .run(let call)? = step.undo?.value {
+            let isManual: Bool = if case .manual = step.kind { true } else { false }
+            check(call, isSandbox: false, isRemote: isManual && MachineOperations.contains(call.operation.value))
+        }
         finished.remove(step.id.value)
         note(step)
     }
@@ -156,7 +159,9 @@ struct LintWalk {
         } else if MachineOperations.contains(name) != isRemote {
             findings.note(
                 .unknownOperation, at: call.operation.at,
-                isRemote ? "'\(name)' is not a machine.* operation" : "'\(name)' is allowed only in the `remote` list of a manual step")
+                isRemote
+                    ? "'\(name)' is not a machine.* operation"
+                    : "'\(name)' is allowed only in the `remote` list of a manual step, and in its `undo`")
         }
         check(call.arguments, of: "operation '\(name)'", entry.definition.parameters, at: call.operation.at)
     }

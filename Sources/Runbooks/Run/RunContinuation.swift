@@ -44,7 +44,7 @@ package struct RunContinuation {
 
     private func checkStatus(mode: RunOrder.Mode) throws(BastionError) {
         guard let status = journal.status, status.isFinal else { return }
-        if isRetryable, mode == .rollback { return }
+        if isRetryable || status == .rollbackFailed, mode == .rollback { return }
         if isRetryable, case .resume(let choice) = mode, choice.retriesStep || choice.skipsStep { return }
         throw BastionError(
             .preconditionFailed, "run \"\(memory.runID)\" has ended: \(status.rawValue)",

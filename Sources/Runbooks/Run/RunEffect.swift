@@ -168,6 +168,9 @@ extension RunEngine {
 extension OperationInvocation {
     /// As a person would type it: `pgbastion node undrain --node node2`.
     package var commandLine: String {
+        if operation == MachineOperations.Kind.migrate.rawValue {
+            return "pgbastion migrate step \(text("step") ?? "")\(flag("keep_paused") ? " --keep-paused" : "")  # on \(text("node") ?? "")"
+        }
         let words = operation.split(separator: ".").joined(separator: " ")
         let options = (arguments.members ?? []).map { member -> String in
             let name = "--" + member.name.replacing("_", with: "-")

@@ -29,6 +29,14 @@ extension SimulatedOperation {
             state.replaceLocal(by: "recovered")
             return state.restored
         },
+        // `local.members` stands for Patroni's other members.
+        SimulatedOperation("migrate.patroni") { state, call in
+            if call.flag("write") { state["local.config_valid"] = .bool(true) }
+            return .record([
+                ("node", state["local.node"]), ("is_primary", .bool(state["local.postgres.in_recovery"].bool != true)),
+                ("replicas", .array(state["local.members"].elements ?? [])), ("paused", .bool(false)), ("synchronous", .bool(true)),
+            ])
+        },
         SimulatedOperation("config.init") { state, _ in
             state["local.config_valid"] = .bool(true)
             return .record([

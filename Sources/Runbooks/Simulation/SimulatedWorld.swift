@@ -117,6 +117,7 @@ package final class SimulatedWorld: RunWorld {
         else { return false }
         let operation = request.invocation.operation
         guard RunEngine.isLocal(operation) else { return operation != "wait" }
+        if operation == MigrationOperations.patroni.name { return true }
         return ["backup.list", "backup.show", "backup.diff", "backup.verify"].contains(operation) && !request.invocation.flag("quarantine")
     }
 

@@ -10,6 +10,7 @@ package enum MachineOperations {
         case reset = "machine.reset"
         case join = "machine.join"
         case report = "machine.report"
+        case migrate = "machine.migrate"
     }
 
     package static func contains(_ operation: String) -> Bool { Kind(rawValue: operation) != nil }
@@ -41,6 +42,15 @@ package enum MachineOperations {
                 kind, summary: "configure a machine that has no configuration to join this node's cluster",
                 parameters: [ParameterDefinition(name: "backup", kind: .text, help: "backup with the site's files, if readable there")])
         case .report: make(kind, summary: "fetch a stopped survivor's position for the run's raft.recover steps", risk: .reads)
+        case .migrate:
+            make(
+                kind, summary: "run one step of the migration from Patroni; `check` first writes a missing configuration",
+                parameters: [
+                    ParameterDefinition(
+                        name: "step", kind: .choice, help: "as for `migrate step`", isRequired: true,
+                        choices: MigrationStep.allCases.map(\.rawValue)),
+                    flag("accept_unsupported", help: "as for `migrate patroni`"), flag("keep_paused", help: "as for `migrate step`"),
+                ], risk: .disruptive)
         }
     }
 

@@ -16,6 +16,7 @@ package struct OperationVocabulary: Sendable {
             OperationEntry(definition, outputs: { definition.command.outputSchema() ?? .object([]) })
         }
         found += RecoveryOperations.steps.map { OperationEntry($0, fields: RecoveryOperations.outputs(of: $0.name)) }
+        found.append(OperationEntry(MigrationOperations.patroni, fields: MigrationOperations.outputs))
         found += MachineOperations.entries + SandboxOperations.all
         entries = Dictionary(found.map { ($0.name, $0) }) { first, _ in first }
         names = found.map(\.name)

@@ -3,9 +3,10 @@ import ClusterModel
 import CommandLineInterface
 import Operations
 
-/// `backup ...`, `restore`, `raft recover`, `node reset`, `config init`: each is one operation, carried out here.
+/// `backup ...`, `restore`, `raft recover`, `node reset`, `config init`, `migrate ...`: each is one operation, carried out here.
 struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {
-    static let all: [any LocalCommand] = (BackupOperations.definitions + RecoveryOperations.commands).map { OfflineCommand(definition: $0) }
+    static let all: [any LocalCommand] = (BackupOperations.definitions + RecoveryOperations.commands + MigrationOperations.commands)
+        .map { OfflineCommand(definition: $0) }
 
     let definition: OperationDefinition
     var surroundings: ClientSurroundings?

@@ -20,6 +20,7 @@ package enum ExampleDiagnosis {
         facts.systemd.isPresent = true
         facts.systemd.unitFile = "/lib/systemd/system/pgbastion.service"
         facts.machine.unusableHooks = []
+        facts.machine.otherManagers = []
         facts.systemd.service = ["Type": "notify", "KillMode": "process", "WatchdogSec": "10"]
         facts.backup.directory = "/backup/pgbastion"
         facts.backup.exists = true

@@ -90,6 +90,11 @@ struct MachineExecutor {
             script.variables["member"] =
                 site.map(\.ownAddress).map { ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)" } ?? ""
             script.variables["backup"] = call.text("backup") ?? ""
+        case .migrate:
+            script.variables["step"] = call.text("step") ?? ""
+            for flag in ["accept_unsupported", "keep_paused"] { script.variables[flag] = call.flag(flag) ? "yes" : "" }
+            guard call.text("step") == MigrationStep.check.rawValue, localNode != nil else { break }
+            script.payload = Data((try RecoverySite(configurationPath: configurationPath).configuration.api.authToken?.revealed ?? "").utf8)
         case .start, .stop, .restart, .reset, .report: break
         }
         return script

@@ -54,6 +54,7 @@ struct MachineScript {
         case .restart: "systemctl restart pgbastion"
         case .reset: Self.reset
         case .join: Self.join
+        case .migrate: Self.migrate
         // Status 10: the node has no cluster state, so it has no position either.
         case .report: #"[ ! -e $configuration ] || pgbastion raft recover -o json || [ $? = 10 ]"#
         }
@@ -99,6 +100,16 @@ struct MachineScript {
         else
             pgbastion node reset --confirm "$node" --quiet
         fi
+        """#
+
+    /// Status 2: there are unsupported keys, which were accepted.
+    private static let migrate: String = #"""
+        if [ "$step" = check ] && [ ! -e $configuration ]; then
+            pgbastion migrate patroni --write --token-file - ${accept_unsupported:+--accept-unsupported} <"$work/payload" >/dev/null ||
+                [ $? = 2 ]
+            [ "$(setting node.name)" = "$node" ] || fail "this machine is node $(setting node.name), not $node"
+        fi
+        pgbastion migrate step "$step" --yes ${keep_paused:+--keep-paused}
         """#
 
     private static let join: String = #"""

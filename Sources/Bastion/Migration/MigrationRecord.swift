@@ -1,0 +1,34 @@
+import ClusterModel
+import ConfigFiles
+import FailoverCore
+import Glibc
+
+/// What a node remembers from its take-over until the migration is finished or rolled back. The saved files lie beside it.
+struct MigrationRecord: Sendable, Codable {
+    /// Patroni's systemd service.
+    var patroniUnit: String
+    var wasEnabled: Bool
+    /// Patroni's `postgresql.conf`.
+    var configFile: String
+    /// Patroni's members, including this one.
+    var members: [String]
+    /// nil without synchronous replication.
+    var standbys: InheritedStandbys?
+    /// What the state directory held before. A rollback moves everything else aside.
+    var formerEntries: [String]
+    /// A rollback has established that no other node will be promoted, and that this one may leave the cluster.
+    var mayLeave: Bool = false
+
+    static let directoryName: String = "patroni-migration"
+
+    static func directory(for configuration: NodeConfiguration) -> String { configuration.node.stateDirectory + "/" + directoryName }
+
+    static func load(for configuration: NodeConfiguration) -> MigrationRecord? {
+        MembershipFiles.read(from: directory(for: configuration) + "/record.json")
+    }
+
+    func save(for configuration: NodeConfiguration) throws(BastionError) {
+        try makeDirectories(Self.directory(for: configuration))
+        try TextFiles.write(MembershipFiles.json(of: self), to: Self.directory(for: configuration) + "/record.json")
+    }
+}

@@ -1,0 +1,171 @@
+import ClusterModel
+import ConfigFiles
+import Glibc
+import NodeCore
+import PostgresControl
+
+/// Gives one node back to a paused Patroni (decision 0056). Every step can be repeated.
+///
+/// - Safety: The primary leaves first, after it has paused the cluster. The replicas' daemons then promote nobody, and no lease is left
+///   that could expire when they stop.
+struct RollBack {
+    let site: MigrationSite
+
+    private var configuration: NodeConfiguration { site.configuration }
+    private var membership: MembershipRecord? { MembershipFiles(configuration: configuration).record }
+
+    func run() async throws(BastionError) -> String {
+        guard var record = site.record else {
+            guard site.hasRaftState else { return "\(site.name) is not managed by pgbastion; there is nothing to roll back" }
+            throw BastionError(.preconditionFailed, "cannot roll back \"\(site.name)\": no migration of this node is in progress")
+        }
+        if !record.mayLeave {
+            if site.hasRaftState { try await obtainLeave() }
+            record.mayLeave = true
+            try await site.asServiceUser { [record] () throws(BastionError) in try record.save(for: configuration) }
+        }
+        let patroni: SystemdUnit = SystemdUnit(name: record.patroniUnit)
+        try await SystemdUnit.pgbastion.run(verb: "disable")
+        if record.wasEnabled { try await patroni.run(verb: "enable") }
+        try await SystemdUnit.pgbastion.run(verb: "stop")
+        try await endGuardAndProxy()
+        // A Patroni that runs has its own names in force.
+        let holdsNames: Bool = !site.isStandby && site.patroniProcess == nil
+        let names: String? = holdsNames ? record.standbys?.standbyNames(cluster: membership?.clusterID) : nil
+        let configFile: String = record.configFile
+        try await site.asServiceUser { () async throws(BastionError) in
+            try site.files(configFile: configFile).restoreOriginals(holding: names)
+            if MachineInspection.postmaster(site.dataDirectory) == nil { try await startServer(configFile: configFile) }
+        }
+        try await patroni.run(verb: "start")
+        try await Polling.wait(for: "Patroni to manage \(site.name)") { () async throws(BastionError) in
+            try await site.patroni().cluster.members.contains { $0.name == site.name && $0.isRunning && $0.isLeader != site.isStandby }
+        }
+        return "Patroni manages \(site.name) again; pgbastion's state is in \(try moveStateAside(record: record))"
+    }
+
+    /// Safety: only on Patroni's leader. Without one, resumed replicas would promote themselves beside pgbastion's primary.
+    func resume(keepsPause: Bool) async throws(BastionError) -> String {
+        guard site.record == nil else {
+            throw BastionError(
+                .preconditionFailed, "node \"\(site.name)\" has not been rolled back", hint: "run `pgbastion migrate step roll-back` first")
+        }
+        let (source, cluster) = try await site.patroni()
+        guard !site.isStandby, cluster.leader?.name == site.name, let configFile = source.configFile else {
+            throw BastionError(.preconditionFailed, "node \"\(site.name)\" is not Patroni's leader", hint: "run this step on the primary")
+        }
+        let files: PatroniFiles = site.files(configFile: configFile)
+        if try files.holdsStandbyNames {
+            var standbys: [String] = []
+            try await Polling.wait(for: "Patroni to choose a synchronous standby") { () async throws(BastionError) in
+                standbys = try await site.patroni().cluster.members.filter(\.isSynchronous).map(\.name)
+                return !standbys.isEmpty || !source.isSynchronous
+            }
+            try await site.asServiceUser { () throws(BastionError) in try files.releaseStandbyNames(to: standbys) }
+        }
+        guard !keepsPause else { return "Patroni manages the cluster, and stays paused" }
+        try await PatroniAPI(local: source.local).set(paused: false)
+        return "Patroni manages the cluster, with automatic failover"
+    }
+
+    // MARK: Leaving the cluster
+
+    private func obtainLeave() async throws(BastionError) {
+        let peers: [PeerEndpoint] = (membership?.peers ?? []).filter { $0.name != configuration.node.name }
+        let state: JSONValue
+        do throws(BastionError) { state = try await site.ask(operation: "state.export") } catch {
+            guard !peers.isEmpty else { return }
+            throw BastionError(
+                error.code, error.message, detail: error.detail, hint: "run `systemctl start pgbastion`, then repeat this step")
+        }
+        guard let primary = state.text(at: "primary.name") else {
+            guard peers.isEmpty || site.isStandby else { throw notPrimary }
+            return
+        }
+        if primary == site.name { return try await pauseCluster(state: state) }
+        guard site.isStandby else { throw notPrimary }
+        guard let peer = peers.first(where: { $0.name.rawValue == primary }) else { return }
+        do throws(BastionError) { _ = try await BootstrapCheck(configuration: configuration).hello(host: peer.host, port: peer.port) } catch
+        {
+            return
+        }
+        throw BastionError(
+            .preconditionFailed, "the primary \"\(primary)\" is still managed by pgbastion", detail: "Nothing was changed.",
+            hint: "run `pgbastion migrate step roll-back` on \(primary) first, then repeat this step")
+    }
+
+    private var notPrimary: BastionError {
+        BastionError(
+            .preconditionFailed, "the server of \"\(site.name)\" is neither the primary nor a standby", detail: "Nothing was changed.",
+            hint: "wait until `pgbastion status` shows a primary and this node streaming")
+    }
+
+    private func pauseCluster(state: JSONValue) async throws(BastionError) {
+        // A pause that ends by itself would allow a failover later.
+        if state.text(at: "paused.until") != nil { try await site.ask(operation: "resume") }
+        try await site.ask(operation: "pause", input: ["reason": "rolling back to Patroni"])
+        let paused: JSONValue = try await site.ask(operation: "state.export")
+        guard paused.text(at: "primary.name") == site.name, paused.member(at: "operations.active")?.elements?.isEmpty == true,
+            !site.isStandby
+        else {
+            throw BastionError(.preconditionFailed, "the primary is changing", hint: "repeat this step when `pgbastion status` shows one")
+        }
+    }
+
+    /// An adopted server outlives a guard that is killed. One that the guard has started cannot, and is shut down cleanly.
+    private func endGuardAndProxy() async throws(BastionError) {
+        let guards: [Int32] = SandboxProcesses.findAll(arguments: ["guard", "--state-dir", configuration.node.stateDirectory])
+        let proxies: [Int32] = SandboxProcesses.findAll(arguments: ProxyEntry.arguments(runDirectory: configuration.node.runDirectory))
+        let parent: Int32? = MachineInspection.postmaster(site.dataDirectory).flatMap(Self.parent)
+        let feedsWatchdog: Bool = guards.contains { pid in
+            TextFiles.entries("/proc/\(pid)/fd").contains {
+                ManagerProcess.target(ofLink: "/proc/\(pid)/fd/\($0)") == configuration.watchdog.device
+            }
+        }
+        for pid in guards { kill(pid, pid == parent ? SIGTERM : SIGKILL) }
+        for pid in proxies { kill(pid, SIGTERM) }
+        try await Polling.wait(for: "the guard to end") { () throws(BastionError) in !guards.contains(where: SandboxProcesses.exists) }
+        if feedsWatchdog { try disarmWatchdog() }
+    }
+
+    private static func parent(of pid: Int32) -> Int32? {
+        guard let text = TextFiles.read("/proc/\(pid)/stat"), let end = text.lastIndex(of: ")") else { return nil }
+        return text[end...].split(separator: " ").dropFirst(2).first.flatMap { Int32($0) }
+    }
+
+    /// Source: Linux watchdog API, "Magic Close feature".
+    private func disarmWatchdog() throws(BastionError) {
+        let device: Int32 = open(configuration.watchdog.device, O_WRONLY | O_CLOEXEC)
+        guard device >= 0, write(device, "V", 1) == 1, close(device) == 0 else {
+            throw BastionError(.io, "could not disarm \"\(configuration.watchdog.device)\"", detail: String(cString: strerror(errno)))
+        }
+    }
+
+    /// A paused Patroni starts no server.
+    private func startServer(configFile: String) async throws(BastionError) {
+        let log: String = configuration.node.stateDirectory + "/postgresql-after-rollback.log"
+        let tool: ExternalTool = ExternalTool(program: "\(site.postgres.binDirectory ?? "")/pg_ctl", timeout: .seconds(330))
+        let outcome: ExternalTool.Outcome = try await tool.run([
+            "start", "--wait", "--timeout=300", "--pgdata=\(site.dataDirectory)", "--log=\(log)", "--options=--config-file='\(configFile)'",
+        ])
+        guard outcome.exitStatus == 0 else {
+            throw BastionError(.failed, "could not start PostgreSQL", detail: outcome.errorLines.last, hint: "see \(log)")
+        }
+    }
+
+    /// So that the migration can be run again. The record goes last.
+    ///
+    /// - Returns: Where it is now.
+    private func moveStateAside(record: MigrationRecord) throws(BastionError) -> String {
+        let (state, own): (String, String) = (configuration.node.stateDirectory, MigrationRecord.directory(for: configuration))
+        if site.hasRaftState { try site.recovery.moveAside(to: site.recovery.swap.sibling("reset", try site.recovery.stamp().compact)) }
+        if let path = MembershipFiles(configuration: configuration).dataRecordPath { unlink(path) }
+        let staying: [String] = record.formerEntries + ["runs", "raft", "postgresql-after-rollback.log", MigrationRecord.directoryName]
+        for entry in TextFiles.entries(state) where !staying.contains(entry) {
+            try site.move(from: "\(state)/\(entry)", to: "\(own)/\(entry)")
+        }
+        let archive: String = try site.archivePath(outcome: "rolled-back")
+        try site.move(from: own, to: archive)
+        return archive
+    }
+}
