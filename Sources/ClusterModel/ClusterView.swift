@@ -65,6 +65,8 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var featureLevel: UInt32?
     /// The level that `upgrade finalize` would commit now; nil if it would change nothing or be refused.
     package var availableFeatureLevel: UInt32?
+    /// The level at which the cluster was created; nil if that was by version 1.0.0.
+    package var createdLevel: UInt32?
 
     package init(node: NodeName, clusterName: String, version: String) {
         self.node = node
@@ -148,6 +150,8 @@ package struct NodeView: Sendable, Codable, Hashable {
     package var timeline: TimelineID?
     package var lsn: LSN?
     package var streaming: Bool?
+    /// It runs on the WAL archive alone, as its tag `nostream` asks; nil otherwise.
+    package var isReplayingArchive: Bool?
     package var upstream: NodeName?
     /// `none async potential quorum sync`
     package var sync: String
@@ -282,6 +286,10 @@ package struct SynchronousView: Sendable, Codable, Hashable {
     package var members: [NodeName] = []
     /// SE9: true while the last change of the set is not settled; nil otherwise.
     package var isChanging: Bool?
+    /// `synchronous.node_count`; nil while it is 1.
+    package var wanted: Int?
+    /// With `synchronous.named_standbys`: the replicas that have every acknowledged commit. nil without that setting.
+    package var namedStandbys: [NodeName]?
     package init() {}
 }
 
@@ -358,6 +366,8 @@ package struct JobProgress: Sendable, Codable, Hashable {
 
 package struct TimelineView: Sendable, Codable, Hashable {
     package var timeline: TimelineID
+    /// The timeline that ended at `forkLSN`; nil if there is none.
+    package var parent: TimelineID?
     package var forkLSN: LSN?
     package var reason: String
     package var at: String

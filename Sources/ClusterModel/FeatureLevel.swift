@@ -9,6 +9,12 @@ package enum FeatureLevel {
     package static let journals: UInt32 = 4
     /// Access rules and rotated secrets in the replicated state.
     package static let accessRules: UInt32 = 4
+    /// More than one synchronous replica. An older Raft leader would let strict mode wait for fewer after a promotion.
+    package static let synchronousNodeCount: UInt32 = 4
+    /// The tag `nostream`.
+    package static let nostream: UInt32 = 4
+    /// A cluster that was created at this level has `api.patroni_compatibility` on by default.
+    package static let patroniCompatibility: UInt32 = 4
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

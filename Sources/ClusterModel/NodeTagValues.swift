@@ -4,7 +4,7 @@ package enum NodeTag: String, Sendable, Codable, Hashable, CaseIterable {
     case failoverPriority = "failover_priority"
     case nosync
     case syncPriority = "sync_priority"
-    case noloadbalance, clonefrom, replicatefrom
+    case noloadbalance, clonefrom, replicatefrom, nostream
 
     /// 0 is never.
     package static let priorities = 0...1000
@@ -12,7 +12,7 @@ package enum NodeTag: String, Sendable, Codable, Hashable, CaseIterable {
     /// What a value is, for people.
     package var expected: String {
         switch self {
-        case .nofailover, .nosync, .noloadbalance, .clonefrom: "true or false"
+        case .nofailover, .nosync, .noloadbalance, .clonefrom, .nostream: "true or false"
         case .failoverPriority, .syncPriority: "a whole number from \(NodeTag.priorities.lowerBound) to \(NodeTag.priorities.upperBound)"
         case .replicatefrom: "the name of a node, or nothing for the primary"
         }
@@ -27,7 +27,7 @@ package enum NodeTag: String, Sendable, Codable, Hashable, CaseIterable {
     /// Of a node of which nothing is said.
     package var usual: String {
         switch self {
-        case .nofailover, .nosync, .noloadbalance, .clonefrom: "false"
+        case .nofailover, .nosync, .noloadbalance, .clonefrom, .nostream: "false"
         case .failoverPriority, .syncPriority: "1"
         case .replicatefrom: ""
         }
@@ -50,6 +50,10 @@ package struct NodeTagValues: Sendable, Codable, Hashable {
     package var clonefrom: Bool?
     /// The node that it streams from; empty: the primary.
     package var replicatefrom: String?
+    /// It replays the WAL archive instead of streaming, which implies `nofailover` and `nosync`.
+    package var nostream: Bool?
+    /// The operator's own tags. They decide nothing, so they travel in reports and never enter the cluster state.
+    package var custom: [String: String]?
 
     package init() {}
 
@@ -63,6 +67,7 @@ package struct NodeTagValues: Sendable, Codable, Hashable {
         case .noloadbalance: noloadbalance.map { "\($0)" }
         case .clonefrom: clonefrom.map { "\($0)" }
         case .replicatefrom: replicatefrom
+        case .nostream: nostream.map { "\($0)" }
         }
     }
 
@@ -81,6 +86,7 @@ package struct NodeTagValues: Sendable, Codable, Hashable {
         case .noloadbalance: noloadbalance = flag
         case .clonefrom: clonefrom = flag
         case .replicatefrom: replicatefrom = text.flatMap { $0.isEmpty || NodeName.isValid($0) ? $0 : nil }
+        case .nostream: nostream = flag
         }
         return text == nil || self[tag] != nil
     }
@@ -102,13 +108,22 @@ package struct NodeTagValues: Sendable, Codable, Hashable {
         return result == NodeTagValues() ? nil : result
     }
 
-    /// By the flag or by a priority of 0.
-    package var neverTakesOver: Bool { nofailover == true || failoverPriority == 0 }
-    package var neverSynchronous: Bool { nosync == true || syncPriority == 0 }
+    /// The tags that a cluster state at this feature level can hold.
+    package func replicated(at featureLevel: UInt32) -> NodeTagValues {
+        var result: NodeTagValues = self
+        result.custom = nil
+        if featureLevel < FeatureLevel.nostream { result.nostream = nil }
+        return result
+    }
+
+    /// By the flag, by a priority of 0, or by `nostream`.
+    package var neverTakesOver: Bool { nofailover == true || failoverPriority == 0 || nostream == true }
+    package var neverSynchronous: Bool { nosync == true || syncPriority == 0 || nostream == true }
 
     /// `nofailover=true sync_priority=50`
     package var text: String {
-        NodeTag.allCases.compactMap { tag in self[tag].map { "\(tag.rawValue)=\($0)" } }.joined(separator: " ")
+        let known: [String] = NodeTag.allCases.compactMap { tag in self[tag].map { "\(tag.rawValue)=\($0)" } }
+        return (known + (custom ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }).joined(separator: " ")
     }
 }
 

@@ -57,6 +57,7 @@ package enum ConfigurationSchema {
         // A plain scalar is read as text, whatever a YAML parser makes of it.
         case .text: ["type": .array(["string", "number", "boolean"])]
         case .flag: ["type": "boolean"]
+        case .customTags: ["type": .array(["object", "null"]), "additionalProperties": Self.form(.text)]
         case .constantFlag(let only): ["const": .bool(only)]
         case .integer(let range): number("integer", range)
         case .number(let range): number("number", range)
@@ -98,6 +99,7 @@ extension ValueForm {
     fileprivate func typed(_ text: String) -> JSONValue? {
         switch self {
         case .flag, .constantFlag: .bool(text == "true")
+        case .customTags: nil
         case .integer, .number: Int(text).map { .integer($0) }
         case .size, .rate: Int(text).map { .integer($0) } ?? .string(text)
         case .text, .duration, .choice, .pattern, .method: .string(text)

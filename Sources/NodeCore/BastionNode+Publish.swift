@@ -72,7 +72,9 @@ extension BastionNode {
     package func versionRefusal(of request: ClusterRequest) -> BastionError? {
         switch request {
         case .plan: UpgradeReadiness.refusalOfPlans(in: state)
-        case .tag: UpgradeReadiness.refusalOfTags(in: state)
+        case .tag(_, let set, let removed):
+            UpgradeReadiness.refusalOfTags(in: state)
+                ?? UpgradeReadiness.refusal(requiring: FeatureLevel.required(toSet: set, removing: removed), committed: state.featureLevel)
         case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
         case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
         case .setAccessRules, .enforceAccessRules, .rotateSecrets:

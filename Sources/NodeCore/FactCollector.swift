@@ -28,6 +28,7 @@ struct FactCollector {
         facts.primary = state.primary.map { ($0.node, $0.phase == .serving ? .serving : $0.phase == .ended ? .ended : .assigned) }
         facts.operation = state.operation.map(\.facts)
         facts.hasRestartHold = state.hold != nil
+        facts.strictReplicaCount = state.synchronous.mode == .strict ? state.synchronous.current?.required ?? 0 : 0
         facts.upstream = observed.standbyView?.upstream.address
         return facts
     }
@@ -42,6 +43,8 @@ struct FactCollector {
         facts.isVoter = observed.raft.membership.voters.contains(server)
         facts.isInContact = observed.contact(with: server) == .answers
         facts.isStreaming = report?.isStreaming == true
+        facts.mayBeSynchronous = state.primary.map { state.mayBeSynchronous(record, under: $0.node) } ?? false
+        facts.isTaggedNostream = state.isTaggedNostream(record.name)
         facts.lagBytes = (primaryServer?.flushLSN ?? .zero) - (own?.replayedLSN ?? .zero)
         facts.isReplayPaused = own?.isReplayPaused == true
         facts.longestTransactionSeconds = own?.longestTransactionSeconds ?? 0

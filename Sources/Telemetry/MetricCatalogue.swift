@@ -125,7 +125,7 @@ package enum MetricCatalogue {
         .init("split_brain", .gauge, "1 while two writable servers are seen."),
         .init("paused", .gauge, "1 while automatic actions are paused."),
         .init("paused_since_timestamp_seconds", .gauge, "When the pause began, 0 without one."),
-        .init("synchronous_degraded", .gauge, "1 while commits do not wait for a replica although they should."),
+        .init("synchronous_degraded", .gauge, "1 while commits wait for fewer replicas than configured."),
         .init("directive_oldest_pending_seconds", .gauge, "Age of the oldest pending directive."),
         .init("runbook_lock_age_seconds", .gauge, "Age of the runbook lock."),
         .init("state_digest_mismatch", .gauge, "1 on the leader while the members' digests of the state differ."),

@@ -234,6 +234,7 @@ package final class Daemon: Sendable {
             },
             isLive: { driver.millisecondsSinceStep < 2000 },
             recordRequest: { metrics.note(method: $0, path: $1, status: $2, seconds: $3) })
+        node.patroniCompatibility = { live.configuration.api.patroniCompatibility }
         node.archive = { (request, metadata) async throws(BastionError) in try await archives.build(request, metadata) }
         return node
     }

@@ -125,6 +125,8 @@ extension NodeConfiguration {
         p.promoteTimeout = failover.promoteTimeout
         p.degradeAfter = synchronous.degradeAfter
         p.synchronousMode = synchronous.mode.flatMap { SynchronousMode(rawValue: $0.rawValue) }
+        p.synchronousNodeCount = synchronous.nodeCount
+        p.namesStandbys = synchronous.namesStandbys
         p.leaseMilliseconds = failover.primaryLease?.inMilliseconds
         p.pauseLeaseMilliseconds = failover.pauseLease.inMilliseconds
         p.replicaMaxLagBytes = proxy.replicaMaxLag.bytes

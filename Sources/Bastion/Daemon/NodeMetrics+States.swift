@@ -84,7 +84,7 @@ extension NodeMetrics {
             guard isPrimary || node.name == view.node else { continue }
             if let bytes = node.lagBytes ?? lagOfSilent(node, view) { lag[[node.name.rawValue]] = Double(bytes) }
             if let delay = node.lagSeconds { seconds[[node.name.rawValue]] = delay }
-            streaming[[node.name.rawValue]] = node.streaming == true ? 1 : 0
+            if node.isReplayingArchive != true { streaming[[node.name.rawValue]] = node.streaming == true ? 1 : 0 }
         }
         registry.replaceGauges("replication_lag_bytes", with: lag)
         registry.replaceGauges("replication_lag_seconds", with: seconds)

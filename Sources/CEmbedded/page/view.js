@@ -42,7 +42,7 @@ function cards(s, serving) {
     card('Quorum', [pips, s.raft.voters_reachable + ' of ' + s.raft.voters],
       s.raft.has_quorum ? 'may lose ' + s.raft.failures_tolerated + ' more' : 'nothing can be decided', s.raft.has_quorum ? (s.raft.failures_tolerated === 0 && s.raft.voters > 2 ? 'warn' : '') : 'bad'),
     card('Raft leader', s.raft.leader_id || 'none', 'term ' + s.raft.term, s.raft.leader_id ? '' : 'bad'),
-    card('Commits wait for', sync.mode === 'off' ? 'no replica' : sync.degraded ? 'no replica now' : sync.required + ' of ' + sync.members.length,
+    card('Commits wait for', sync.mode === 'off' ? 'no replica' : !sync.required ? 'no replica now' : sync.required + ' of ' + sync.members.length,
       sync.mode === 'off' ? 'synchronous mode off' : 'mode ' + sync.mode + (sync.members.length ? ': ' + sync.members.join(', ') : ''), sync.degraded ? 'warn' : ''),
     card('Automatic failover', s.paused.active ? 'paused' : 'on',
       s.paused.active ? [s.paused.reason, s.paused.by, s.paused.until && 'until ' + clock(s.paused.until)].filter(Boolean).join(' · ') : 'a dead primary is replaced', s.paused.active ? 'warn' : ''),
@@ -107,11 +107,12 @@ function text(x, y, content, kind, anchor) {
 }
 function edge(svg, from, to, node, primary) {
   const streaming = node.streaming === true && primary;
-  const kind = streaming ? '' : mood(node) === 'busy' ? ' busy' : ' broken';
+  const archive = node.healthy && !streaming && node.tags && node.tags.nostream;
+  const kind = streaming ? '' : archive || mood(node) === 'busy' ? ' busy' : ' broken';
   const middle = (from.y + to.y) / 2;
   svg.append(draw('path', { class: 'edge' + kind, d: `M ${from.x} ${from.y} C ${from.x} ${middle}, ${to.x} ${middle}, ${to.x} ${to.y}` }));
   const through = node.upstream && primary && node.upstream !== primary.name ? 'through ' + node.upstream : '';
-  const words = streaming ? through || (node.lag_bytes ? bytes(node.lag_bytes) + ' behind' : 'in step') : 'not streaming';
+  const words = streaming ? through || (node.lag_bytes ? bytes(node.lag_bytes) + ' behind' : 'in step') : archive ? 'from the archive' : 'not streaming';
   const at = (from.x + to.x) / 2;
   svg.append(draw('rect', { class: 'edge-ground', x: at - words.length * 3.4 - 6, y: middle - 11, width: words.length * 6.8 + 12, height: 22, rx: 6 }),
     text(at, middle + 4.5, words, 'edge-label', 'middle'));
@@ -136,7 +137,8 @@ function nodeBox(svg, node, x, y, box, s) {
 
 // What its part in the cluster is, where that is not as usual.
 function tagWords(node) {
-  const tags = Object.entries(node.tags || {}).map(([name, value]) => value === true ? name : name + '=' + value);
+  const { custom, ...builtIn } = node.tags || {};
+  const tags = Object.entries({ ...builtIn, ...custom }).map(([name, value]) => value === true ? name : name + '=' + value);
   return tags.length ? make('div', { class: 'soft' }, tags.join(', ')) : null;
 }
 function nodes(s) {

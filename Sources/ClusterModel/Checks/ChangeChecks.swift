@@ -69,8 +69,8 @@ package struct ChangeChecks: Sendable {
         let assessment: NodeAssessment = node.assessment
         guard !node.isWitness, !facts.isPrimary(name) else { return .refusal("node.is_replica", "node \"\(name)\" is not a replica") }
         guard !assessment.barred else {
-            return .refusal(
-                "node.healthy", "node \"\(name)\" is tagged nofailover", "allow it with `pgbastion node tag \(name) nofailover=false`")
+            let tag: NodeTag = node.isTaggedNostream ? .nostream : .nofailover
+            return .refusal("node.healthy", "node \"\(name)\" is tagged \(tag)", "allow it with `pgbastion node tag \(name) \(tag)=false`")
         }
         guard assessment.standing == "ready" || (acceptsUnverifiedData && assessment.unverifiedData), !node.isDrained else {
             let reason: String = assessment.standing == "ready" ? "drained" : assessment.standing
@@ -112,6 +112,7 @@ package struct ChangeChecks: Sendable {
         review.ask("node.not_primary", node.isWitness ? witness : primaryObjection(to: node.name))
         review.ask("node.healthy", facts.primary?.phase == .serving || facts.upstream != nil, or: "no primary serves as a source")
         review.ask("no_operation_in_progress", node.jobObjection)
+        reviewReplicasLeft(&review, without: node.name)
     }
 
     /// - Parameter movesPrimary: `peer remove` was told to move the primary first.
@@ -122,6 +123,23 @@ package struct ChangeChecks: Sendable {
         }
         review.ask("node.not_primary", force || movesPrimary ? nil : objection(toRemoving: node.name, isOverridable: true))
         review.ask("membership.removal_safe", force ? nil : quorumObjection(without: node))
+        if !force { reviewReplicasLeft(&review, without: node.name) }
+    }
+
+    /// D20. Asked only where commits wait for several replicas: a cluster with one has always allowed these changes.
+    package func reviewReplicasLeft(_ review: inout ChangeReview, without name: NodeName) {
+        guard facts.strictReplicaCount > 1 else { return }
+        let objection: BastionError? = replicaShortage(without: name).map {
+            .refusal("synchronous.replicas_left", $0, "add a replica or lower synchronous.node_count first", overridable: true)
+        }
+        review.ask("synchronous.replicas_left", objection)
+    }
+
+    /// Why commits would block without this replica; nil if they would not, or block already.
+    package func replicaShortage(without name: NodeName) -> String? {
+        let confirming: [NodeName] = facts.nodes.filter { $0.isStreaming && $0.mayBeSynchronous }.map(\.name)
+        guard facts.strictReplicaCount > 1, confirming.count == facts.strictReplicaCount, confirming.contains(name) else { return nil }
+        return "commits wait for \(facts.strictReplicaCount) replicas in mode strict, and would block without \"\(name)\""
     }
 
     /// What `RemoveNode` would reject, found before the membership changes.

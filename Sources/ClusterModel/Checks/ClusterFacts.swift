@@ -9,6 +9,9 @@ package struct ClusterFacts: Sendable {
         /// It answers the Raft leader.
         package var isInContact: Bool = false
         package var isStreaming: Bool = false
+        /// Its tags let commits wait for it under the present primary.
+        package var mayBeSynchronous: Bool = false
+        package var isTaggedNostream: Bool = false
         package var lagBytes: UInt64 = 0
         package var isReplayPaused: Bool = false
         package var longestTransactionSeconds: Double = 0
@@ -56,6 +59,8 @@ package struct ClusterFacts: Sendable {
     package var primary: (name: NodeName, phase: PrimaryPhase)?
     package var operation: Operation?
     package var hasRestartHold: Bool = false
+    /// How many replicas a commit waits for in mode `strict`; 0 in other modes.
+    package var strictReplicaCount: Int = 0
     /// The cluster that this one follows as a standby cluster.
     package var upstream: String?
 

@@ -57,6 +57,9 @@ extension NodeConfiguration {
     package struct Synchronous: Sendable, Hashable {
         /// nil when the file gives none: `quorum` with at least two replicas, else `off`.
         package var mode: Mode?
+        /// nil: the cluster keeps the count it has.
+        package var nodeCount: Int?
+        package var namesStandbys: Bool = false
         package var degradeAfter = Duration.seconds(3)
 
         package enum Mode: String, Sendable, Hashable, CaseIterable { case off, quorum, strict }
@@ -148,6 +151,14 @@ extension ConfigurationKey {
             "synchronous.mode", \.synchronous.mode, .optional(.choice),
             "quorum degrades after that is committed; strict never degrades, commits wait", .cluster,
             standard: "quorum with at least two replicas, else off", example: "quorum"),
+        Self(
+            "synchronous.node_count", \.synchronous.nodeCount, .optional(.integer(1...15)),
+            "how many replicas confirm each commit; with fewer, quorum waits for those that are left and strict blocks",
+            [.reload, .cluster], standard: "the one that the cluster has; 1 in a new one", example: "1"),
+        Self(
+            "synchronous.named_standbys", \.synchronous.namesStandbys, .flag,
+            "commits wait for the same node_count replicas, as with Patroni's synchronous_mode: true; false: for the fastest ones",
+            [.reload, .cluster]),
         Self(
             "synchronous.degrade_after", \.synchronous.degradeAfter, .duration(.milliseconds(100) ... .seconds(3600)),
             "a replica lost for so long leaves the synchronous set", .cluster),

@@ -113,6 +113,13 @@ extension ConfigurationKey {
             "node.tags.replicatefrom", \.node.tags.replicatefrom, .optional(.otherNode),
             "the replica that it streams from; the primary while that one cannot be followed", .reload, standard: "the primary",
             example: "node2"),
+        Self(
+            "node.tags.nostream", \.node.tags.nostream, .optional(.flag),
+            "it replays the WAL archive by restore_command instead of streaming; implies nofailover and nosync", .reload,
+            standard: "false", example: "false"),
+        Self(
+            "node.tags.custom", \.node.tags.custom, .customTags, "your own tags, for status and for ?tag_NAME= of the probes", .reload,
+            example: "{dc: east}"),
     ]
 
     static let raftKeys: [ConfigurationKey] = [

@@ -58,6 +58,8 @@ extension NodeConfiguration {
         package var requiresTLS = false
         package var socket = "/run/pgbastion/api.sock"
         package var protectReads = false
+        /// nil: as the cluster's age says (decision 0057).
+        package var patroniCompatibility: Bool?
 
         /// nil: the certificate that the node makes for itself.
         package var tls: TransportSecurity? { certificates.complete }
@@ -170,6 +172,11 @@ extension ConfigurationKey {
             "api.socket", \.api.socket, .path, "unix socket for local clients", standard: "api.sock in node.run_dir",
             follows: "node.run_dir"),
         Self("api.protect_reads", \.api.protectReads, .flag, "reads need the token as well; probes stay open"),
+        Self(
+            "api.patroni_compatibility", \.api.patroniCompatibility, .optional(.flag),
+            "probes, /cluster, /patroni, /config and /history answer as Patroni's do; true also changes the status of GET /health",
+            [.reload, .cluster], standard: "on, except for GET /health, in a cluster created by 1.1.0 or later; else off",
+            example: "true"),
         Self("metrics.port", \.metrics.port, .port, "metrics page, over plain HTTP and TLS alike"),
         Self(
             "metrics.bind_address", \.metrics.bindAddresses, .addresses, "where the metrics page is open; needs no token",

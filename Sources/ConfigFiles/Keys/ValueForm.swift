@@ -13,6 +13,8 @@ package enum ValueForm: Sendable, Hashable {
     case choice([String])
     /// A text that matches this regular expression (ECMA 262).
     case pattern(String)
+    /// A mapping of the operator's own names to texts.
+    case customTags
     /// A way to fill a data directory: its name, or a mapping (`MethodReader`).
     case method
 

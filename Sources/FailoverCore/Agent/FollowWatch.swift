@@ -40,7 +40,7 @@ struct FollowWatch: Sendable {
 
     mutating func observe(_ c: AgentContext) {
         // A receiver whose WAL is gone says `streaming` for a moment each time it tries.
-        streamingSince = c.server?.receiver?.status == "streaming" ? streamingSince ?? c.now : nil
+        streamingSince = c.server?.receiver?.status == "streaming" || c.isReplayingArchive ? streamingSince ?? c.now : nil
         let streams = streamingSince.map { c.now.since($0) >= .seconds(1) } ?? false
         let isExpected = c.state.isStandby || c.state.primary.map { $0.phase == .serving && $0.node != c.me } ?? false
         since = isExpected && !streams ? since ?? c.now : nil

@@ -32,6 +32,7 @@ extension NodeAgent {
         // One after the other, by name, and only while all others stream: commits and readers go on.
         return c.state.dataNodes.allSatisfy { node in
             guard node.name != c.me, node.name != primary.node, node.standing == .ready else { return true }
+            guard !c.state.isTaggedNostream(node.name) else { return true }
             guard let report = c.report(of: node.name), report.isStreaming else { return false }
             return node.name > c.me || report.slotCopies?.contains { $0.state == .copyable } != true
         }

@@ -21,11 +21,6 @@ extension NodeAgent {
         return "its WAL ends at \(end), and \"\(primary.node)\" has none before \(oldest) any more"
     }
 
-    /// The archive may have what the primary has not.
-    func restoresWAL(_ c: AgentContext) -> Bool {
-        c.state.postgresParameters?.values["restore_command"].map { !$0.isEmpty } ?? (c.facts?.restoresWAL == true)
-    }
-
     /// `pg_rewind` reads the source's timeline from its control file, which shows the old one until the first checkpoint after the
     /// promotion (AG19, D44).
     func hasCheckpoint(_ primary: PrimaryRecord, _ c: AgentContext) -> Bool {
@@ -39,6 +34,7 @@ extension NodeAgent {
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
         if let progress: String = progressText(c) { return progress }
         if c.holdsLease { return delayedCommits(c) }
+        if let archive: String = archiveObstacle(c) { return archive }
         guard let since = memory.watch.since, c.now.since(since) >= FollowWatch.patience, memory.job == nil else { return nil }
         if c.server != nil, memory.delayed.hasPendingWAL(now: c.now) {
             let cause: String = memory.delayed.delay.map { "recovery_min_apply_delay = \($0)" } ?? "a pause or a recovery conflict"

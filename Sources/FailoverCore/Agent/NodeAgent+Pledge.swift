@@ -85,7 +85,7 @@ extension NodeAgent {
             names = synchronous.mode == .off ? "" : AckRule.placeholder
         }
         var settings = ManagedSettings(
-            upstream: upstream, slot: upstream == nil ? nil : c.me.slotName,
+            upstream: upstream, slot: upstream == nil ? nil : c.ownSlot,
             applicationName: applicationName(cluster: cluster.id, node: c.me), synchronousStandbyNames: names,
             parameters: parameters(c))
         settings.enforcesTLS = c.state.encryption == .enforced ? true : nil

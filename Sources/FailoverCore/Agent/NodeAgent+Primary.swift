@@ -195,16 +195,21 @@ extension NodeAgent {
         return c.facts?.unfinishedJob != nil ? [.act(.finishRejoin)] : []
     }
 
-    /// AG20: a physical slot for every other data node.
+    /// AG20: a physical slot for every other data node. A replica tagged `nostream` neither gets nor keeps any.
     mutating func slots(_ c: AgentContext) -> AgentStep? {
-        let keep = c.state.dataNodes.filter { $0.name != c.me }.map(\.name.slotName)
+        let others: [NodeName] = c.state.dataNodes.map(\.name).filter { $0 != c.me }
+        let keepsSlots: Bool = c.isAppointed || !c.state.isTaggedNostream(c.me)
+        let keep: [String] = others.filter { keepsSlots && !c.state.isTaggedNostream($0) }.map(\.slotName)
         let isDue = memory.slotsAt.map { c.now.since($0) >= .seconds(10) } ?? true
         guard isDue || keep != memory.slotsKept else { return nil }
         let listed = Set(c.server?.slots.map(\.name) ?? [])
-        memory.slotsToDrop.formUnion(memory.slotsKept)
+        let ofMembers: [String] = others.map(\.slotName)
+        memory.slotsToDrop.formUnion(memory.slotsKept + ofMembers)
         memory.slotsToDrop = memory.slotsToDrop.subtracting(keep).intersection(listed.union(memory.slotsKept))
         memory.slotsKept = keep
         memory.slotsAt = c.now
-        return .act(.ensureSlots(keep: keep, drop: memory.slotsToDrop.sorted()))
+        // A member leaves its slot by itself; a clone that runs on it is not interrupted.
+        let inUse: [String] = c.server?.slots.filter { $0.isActive && ofMembers.contains($0.name) }.map(\.name) ?? []
+        return .act(.ensureSlots(keep: keep, drop: memory.slotsToDrop.subtracting(inUse).sorted()))
     }
 }

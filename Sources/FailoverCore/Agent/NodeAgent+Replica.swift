@@ -8,7 +8,8 @@ extension NodeAgent {
         guard primary.token >= max(c.pledgedBallot, memory.wantedBallot), let upstream = c.state.endpoint(of: primary.node) else {
             return []
         }
-        let wanted = settings(upstream: streamSource(under: primary.node, primary.timeline, c), c)
+        var wanted = settings(upstream: c.usesArchiveOnly ? nil : streamSource(under: primary.node, primary.timeline, c), c)
+        if c.usesArchiveOnly { (wanted.usesArchive, wanted.carriesSlots) = (true, false) }
         if c.guardStatus?.postmasterPID != nil { return followRunning(wanted, primary, c) }
         guard c.isStopped, memory.retryAt == nil else { return [] }
         guard mayStart(c) else { return [] }
@@ -56,7 +57,7 @@ extension NodeAgent {
             primary.token >= max(c.pledgedBallot, memory.wantedBallot), let upstream = c.state.endpoint(of: primary.node),
             let appointed = c.report(of: primary.node), appointed.memberID == primary.memberID, appointed.acknowledgesWhenServing == true,
             let server = c.server, server.isInRecovery, let proof = c.state.certificates.last(where: { $0.newToken == primary.token }),
-            server.end <= proof.chosen
+            server.end <= proof.chosen, !c.usesArchiveOnly
         else { return nil }
         memory.forgetReceived()
         let wanted = settings(upstream: upstream, c)
@@ -90,8 +91,9 @@ extension NodeAgent {
             memory.completedJobDiverged = c.facts?.unfinishedJob != nil
             return [.order(.stop(budgetMilliseconds: 3000))]
         }
+        if c.usesArchiveOnly { return followArchive(server: server, primary: primary, c) }
         if !streams, c.state.paused == nil, let why = missingWAL(primary, c), memory.watch.mayCopy(c.now) {
-            if restoresWAL(c), memory.watch.asksArchive(c.now) { return [.watchClosely] }
+            if c.restoresWAL, memory.watch.asksArchive(c.now) { return [.watchClosely] }
             memory.watch.needsCopy(why)
             return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]
         }
@@ -160,7 +162,7 @@ extension NodeAgent {
         memory.state = "cloning"
         let source = cloneSource(under: primary.node, c) ?? primary
         guard memory.copies.isOver(for: source, c.now) else { return [] }
-        return [.act(.clone(source: source, slot: c.me.slotName))]
+        return [.act(.clone(source: source, slot: c.ownSlot))]
     }
 
     /// AG14: a start is always as standby.
@@ -210,7 +212,8 @@ extension NodeAgent {
         }
         if memory.reinitialized {
             // After a copy that failed before it changed anything, the old data stream again.
-            if c.server?.receiver?.status == "streaming" { memory.directiveResults[directive.id] = .some(memory.failures.copyError) }
+            let isFollowing: Bool = c.server?.receiver?.status == "streaming" || c.isReplayingArchive
+            if isFollowing { memory.directiveResults[directive.id] = .some(memory.failures.copyError) }
             return nil
         }
         if c.guardStatus?.postmasterPID != nil { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
@@ -253,6 +256,6 @@ extension NodeAgent {
         }
         guard let primary = c.state.primary, primary.phase == .serving, primary.node != c.me else { return nil }
         let source = directive.params["from"].flatMap { NodeName($0) } ?? primary.node
-        return c.state.endpoint(of: source).map { ($0, c.me.slotName, primary.timeline) }
+        return c.state.endpoint(of: source).map { ($0, c.ownSlot, primary.timeline) }
     }
 }

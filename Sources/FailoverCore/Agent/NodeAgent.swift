@@ -176,7 +176,8 @@ package struct NodeAgent: Sendable {
         r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
         r.upstreamEnd = c.state.isStandby ? memory.upstreamEnd : nil
         r.acknowledgesWhenServing = true
-        r.slotCopies = memory.slots.copies
+        r.isReplayingArchive = c.isReplayingArchive ? true : nil
+        r.slotCopies = c.usesArchiveOnly ? nil : memory.slots.copies
         r.slotsUnder = memory.slots.lookedUnder
         return r
     }
@@ -198,7 +199,7 @@ package struct NodeAgent: Sendable {
         if status.state == .fencing || (status.state == .fenced && status.postmasterPID == nil) { return "fenced" }
         guard status.postmasterPID != nil else { return memory.state == "failed" ? "failed" : "stopped" }
         guard let server = c.server else { return "starting" }
-        if !server.isInRecovery { return "running" }
+        if !server.isInRecovery || c.isReplayingArchive { return "running" }
         return server.receiver?.status == "streaming" ? "streaming" : "catching_up"
     }
 }

@@ -37,6 +37,8 @@ struct SlotMemory: Sendable {
     private(set) var confirmed: [String: LSN] = [:]
     /// When the configuration's own slots were last looked at.
     var keptAt: ClockStamp?
+    /// When a replica tagged `nostream` last dropped its copies.
+    var copiesDroppedAt: ClockStamp?
     /// When somebody last streamed through each physical slot of this primary (`synchronized_standby_slots`).
     private(set) var streams: [String: ClockStamp] = [:]
     private var servingSince: ClockStamp?

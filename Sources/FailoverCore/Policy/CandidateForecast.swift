@@ -14,7 +14,7 @@ package enum CandidateForecast {
         if node.standing != .ready {
             found.append("SE5: standing \(node.standing.rawValue)\(node.standingReason.isEmpty ? "" : " (\(node.standingReason))")")
         }
-        if state.isBarred(node) { found.append("SE5: tagged nofailover") }
+        if state.isBarred(node) { found.append("SE5: tagged \(node.tags.barringTag)") }
         if node.drained { found.append("SE5: drained") }
         guard let report else { return found + ["DE7: nothing is known of it"] }
         guard isFresh else { return found + ["DE7: silent"] }
@@ -44,7 +44,7 @@ package enum CandidateForecast {
         if !state.mayContinueServed(server.timeline) {
             found.append("AG18: timeline \(server.timeline) is not in the lineage")
         }
-        if state.primary?.phase == .serving, primaryAnswers, !report.isStreaming { found.append("DE7: does not stream") }
+        if state.primary?.phase == .serving, primaryAnswers, !report.isFollowing { found.append("DE7: does not stream") }
         return found
     }
 }

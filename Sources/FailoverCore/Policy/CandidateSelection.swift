@@ -83,7 +83,7 @@ package struct CandidateSelection: Sendable, Hashable {
         guard q.replaced != node.name else { return no("SE6: it is to be replaced") }
         guard !q.excluded.contains(node.name) else { return no("SE10: its promotion failed in this operation") }
         guard node.standing == .ready else { return no("SE5: standing \(node.standing.rawValue)") }
-        guard !q.state.isBarred(node) else { return no("SE5: tagged nofailover") }
+        guard !q.state.isBarred(node) else { return no("SE5: tagged \(node.tags.barringTag)") }
         guard !node.drained else { return no("SE5: drained") }
         guard let pledge = q.pledges[node.name] else { return no("SE3: has not pledged") }
         guard pledge.storage == .healthy || pledge.storage == .full else { return no("DE4: storage \(pledge.storage.rawValue)") }

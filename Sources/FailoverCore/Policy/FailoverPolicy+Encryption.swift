@@ -24,7 +24,7 @@ extension FailoverPolicy {
             // A replica that follows another one is seen there.
             let replicas = servers.flatMap { $0?.replicas ?? [] }
             guard c.fresh(primary.node)?.facts?.server != nil else { return }
-            let followers = c.state.dataNodes.map(\.name).filter { $0 != primary.node }
+            let followers = c.state.dataNodes.map(\.name).filter { $0 != primary.node && !c.state.isTaggedNostream($0) }
             let names = Set(followers.map { applicationName(cluster: cluster.id, node: $0) })
             let isComplete = names.isSubset(of: replicas.filter { $0.isEncrypted == true }.map(\.applicationName))
             // Streams of other programs with the same role would be refused when they connect again.

@@ -153,10 +153,9 @@ extension FailoverPolicy {
         let node = candidate.node
         guard let incarnation = c.fresh(node.name)?.guardStatus?.incarnation else { return }
         let mode = c.state.synchronous.mode
-        let members = mode == .off ? [] : SynchronousPolicy.preferred(followers(of: candidate, c), c.state)
-        let rule = AckRule(
-            token: operation.ballot, primary: .init(node: node.name, dataID: candidate.pledge.dataID), members: members,
-            required: min(c.state.synchronous.wanted, members.count))
+        let rule = SynchronousPolicy.initialRule(
+            token: operation.ballot, primary: .init(node: node.name, dataID: candidate.pledge.dataID),
+            followers: mode == .off ? [] : followers(of: candidate, c), state: c.state)
         let proof = LosslessProof(state: c.state, pledges: memory.pledges)
         let certificate = LossCertificate(
             operationID: operation.id, oldToken: operation.fromToken, newToken: operation.ballot, mode: c.state.synchronous.promisedMode,
@@ -252,7 +251,7 @@ extension FailoverPolicy {
         guard let primary = c.state.primary, primary.phase == .serving else { return }
         let waited = memory.timeInPhase(c.now)
         let others = c.state.dataNodes.filter { $0.name != primary.node && c.fresh($0.name) != nil && $0.standing == .ready }
-        let late = others.filter { memory.lostSince[$0.name] != nil && !followsReplica($0, primary, c) }.map(\.name.rawValue)
+        let late = others.filter { memory.lostSince[$0.name] != nil && !followsIndirectly($0, primary, c) }.map(\.name.rawValue)
         let known = c.fresh(primary.node)?.facts?.server != nil
         guard (late.isEmpty && known && waited >= .milliseconds(300)) || waited >= settings.settleTimeout else { return }
         let note = late.isEmpty ? "" : "; not yet streaming: \(late.joined(separator: ", "))"
@@ -341,9 +340,8 @@ extension FailoverPolicy {
                 else { return nil }
                 return AckRule.Member(node: other.name, dataID: other.dataID)
             }
-        let rule = AckRule(
-            token: operation.ballot, primary: .init(node: to, dataID: target.facts?.dataID),
-            members: SynchronousPolicy.preferred(members, c.state), required: min(c.state.synchronous.wanted, members.count))
+        let rule = SynchronousPolicy.initialRule(
+            token: operation.ballot, primary: .init(node: to, dataID: target.facts?.dataID), followers: members, state: c.state)
         let certificate = LossCertificate(
             operationID: operation.id, oldToken: operation.fromToken, newToken: operation.ballot, mode: mode,
             rules: c.state.synchronous.rules, answers: [.init(node: to, position: position)], silent: [],

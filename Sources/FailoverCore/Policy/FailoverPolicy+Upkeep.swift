@@ -35,17 +35,18 @@ extension FailoverPolicy {
             }
             guard report.facts?.unfinishedJob == nil else { continue }
             let isPrimary = node.name == primary.node
-            let follows = report.isStreaming && report.facts?.server?.timeline == primary.timeline
+            let follows = report.isFollowing && report.facts?.server?.timeline == primary.timeline
             guard isPrimary || follows else { continue }
             let dataID = report.facts?.dataID
             // D15: a fence ends by an order, not by itself.
             guard node.standing != .fenced else { continue }
             guard node.standing != .ready || node.dataID != dataID else { continue }
             if let expected = c.state.systemIdentifier, report.facts?.server?.systemIdentifier != expected { continue }
+            let sender: NodeName = c.state.sender(to: report.facts?.server) ?? primary.node
             d.propose(
                 .setStanding(
                     node: node.name, memberID: node.memberID, from: node.standing, to: .ready, dataID: dataID,
-                    reason: isPrimary ? "primary" : "streams from \(c.state.sender(to: report.facts?.server) ?? primary.node)"), ["SE5"])
+                    reason: isPrimary ? "primary" : report.isStreaming ? "streams from \(sender)" : "replays the WAL archive"), ["SE5"])
         }
     }
 
@@ -74,8 +75,10 @@ extension FailoverPolicy {
 
     /// What a configuration file says is a proposal; only the replicated value counts.
     private func proposeSynchronousMode(_ c: PolicyContext, _ d: inout PolicyDecision) {
-        guard let mode = settings.synchronousMode, mode != c.state.synchronous.configured else { return }
-        d.propose(.setSyncPolicy(mode: mode, wanted: c.state.synchronous.wanted), ["SE1"])
+        guard let change = SynchronousPolicy.policyChange(state: c.state, reports: c.reports, settings: settings, now: c.now) else {
+            return
+        }
+        d.propose(change, ["SE1"])
     }
 
     /// CS7: a pause with a duration ends by itself, counted by the leader.

@@ -55,6 +55,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var slotCopies: [SlotCopy]?
     /// The primary under which they were looked at.
     package var slotsUnder: FencingToken?
+    /// Its server runs on the WAL archive alone, as the tag `nostream` asks; nil otherwise.
+    package var isReplayingArchive: Bool?
     /// PX14; nil from a member that does not say.
     package var proxy: ProxyReport?
 
@@ -82,6 +84,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var isStreaming: Bool {
         facts?.server?.isInRecovery == true && facts?.server?.receiver?.status == "streaming"
     }
+    /// Gets WAL in the way that its tags ask for.
+    package var isFollowing: Bool { isStreaming || isReplayingArchive == true }
     /// The position of its data as far as it is known without asking again.
     package var position: WALPosition? {
         facts?.server?.end ?? stopped?.end

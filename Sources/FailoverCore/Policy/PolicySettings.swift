@@ -13,6 +13,10 @@ package struct PolicySettings: Sendable, Hashable {
     package var degradeAfter: Duration = .seconds(3)
     /// `synchronous.mode` of this node's file, a proposal for the cluster; nil: `quorum` once two replicas are ready.
     package var synchronousMode: SynchronousMode?
+    /// `synchronous.node_count` of this node's file, a proposal for the cluster; nil: the cluster keeps the one it has.
+    package var synchronousNodeCount: Int?
+    /// `synchronous.named_standbys`: the synchronous set has no more members than a commit waits for.
+    package var namesStandbys: Bool = false
     package var onPostmasterCrash = CrashPolicy.auto
     /// `failover.primary_lease` of this node's file; nil: the cluster keeps the one it has.
     package var leaseMilliseconds: Int64?

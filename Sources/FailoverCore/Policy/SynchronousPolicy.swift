@@ -23,7 +23,7 @@ package enum SynchronousPolicy {
             return report?.facts?.readiness?.promotionObstacle == nil && report?.facts?.server?.applyDelay == nil
                 && state.nodes[member.node]?.tags.nofailover != true
         }
-        var members = preferred(ready.count >= state.synchronous.wanted ? ready : possible, state)
+        var members = preferred(possible, ready: ready, isExact: settings.namesStandbys, state)
         if !state.synchronous.isSettled {
             // D17: one change at a time, unless the members that this one waits for failed meanwhile: it would never end.
             guard current.required > possible.filter(current.members.contains).count else { return nil }
@@ -38,6 +38,37 @@ package enum SynchronousPolicy {
         if mode == .strict && required < state.synchronous.wanted { return nil }
         return .beginSyncChange(
             token: primary.token, generation: state.synchronous.generation + 1, mode: mode, rule: rule)
+    }
+
+    /// The command that commits what the leader's file says, or nil when the cluster has it.
+    package static func policyChange(
+        state: ClusterState, reports: [NodeName: TimedReport], settings: PolicySettings, now: ClockStamp
+    ) -> ClusterCommand? {
+        let present: SynchronousRecord = state.synchronous
+        let mode: SynchronousMode? = settings.synchronousMode ?? present.configured
+        var wanted: Int = present.wanted
+        if let count = settings.synchronousNodeCount, let cluster = state.cluster, state.featureLevel >= FeatureLevel.synchronousNodeCount {
+            wanted = count
+            if mode == .strict {
+                // D20: strict accepts no rule below the count. It rises with the replicas, so that the first one is waited for already.
+                let streaming: Int? = state.primary.map {
+                    streamingNodes(state: state, cluster: cluster, reports: reports, primary: $0, settings, now).count
+                }
+                wanted = min(count, max(present.mode == .strict ? present.wanted : 1, streaming ?? 0))
+            }
+        }
+        return mode == present.configured && wanted == present.wanted ? nil : .setSyncPolicy(mode: mode, wanted: wanted)
+    }
+
+    /// SE8: the rule of a new primary, from the nodes that can stream from it at once.
+    package static func initialRule(
+        token: FencingToken, primary: AckRule.Member, followers: [AckRule.Member], state: ClusterState
+    ) -> AckRule {
+        let wanted: Int = state.synchronous.wanted
+        var members: [AckRule.Member] = preferred(followers, ready: followers, isExact: false, state)
+        // D20: a rule without members blocks commits until there are enough.
+        if state.synchronous.mode == .strict, members.count < wanted { members = [] }
+        return AckRule(token: token, primary: primary, members: members, required: min(wanted, members.count))
     }
 
     /// `quorum` once two replicas are ready, unless the operator said otherwise; once on, it stays on and degrades.
@@ -71,17 +102,22 @@ package enum SynchronousPolicy {
     }
 
     /// Whose confirmation is worth most: that of nodes that may take over, so that one of them has everything, and among them of the
-    /// highest `sync_priority`. Others count only as long as there are not enough.
-    static func preferred(_ members: [AckRule.Member], _ state: ClusterState) -> [AckRule.Member] {
+    /// highest `sync_priority`. Others only fill the set up to the count: with more of them, a commit could miss every preferred one.
+    ///
+    /// - Parameters:
+    ///   - members: Among equals the earlier one is taken, so present members come first.
+    ///   - isExact: Not even the best may exceed the count.
+    private static func preferred(
+        _ members: [AckRule.Member], ready: [AckRule.Member], isExact: Bool, _ state: ClusterState
+    ) -> [AckRule.Member] {
         func rank(_ member: AckRule.Member) -> Int {
             let tags = state.nodes[member.node]?.tags ?? NodeTags()
-            return (tags.syncPriority ?? 1) + (tags.nofailover ? 0 : NodeTag.priorities.upperBound + 1)
+            let fitness: Int = tags.nofailover ? 0 : ready.contains(member) ? 2 : 1
+            return (tags.syncPriority ?? 1) + fitness * (NodeTag.priorities.upperBound + 1)
         }
-        var chosen: [AckRule.Member] = []
-        for next in Set(members.map(rank)).sorted(by: >) where chosen.count < state.synchronous.wanted {
-            chosen += members.filter { rank($0) == next }
-        }
-        return chosen
+        let groups: [[AckRule.Member]] = Set(members.map(rank)).sorted(by: >).map { next in members.filter { rank($0) == next } }
+        let best: Int = isExact ? 0 : groups.first?.count ?? 0
+        return Array(groups.joined().prefix(max(best, state.synchronous.wanted)))
     }
 
     /// Those of `connectedNodes` that commits may wait for.

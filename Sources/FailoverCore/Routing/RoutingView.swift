@@ -85,6 +85,8 @@ package struct RoutingView: Sendable {
         if node.name == state.primary?.node { return "primary" }
         if node.drained { return "drained" }
         if node.tags.noloadbalance { return "tagged noloadbalance" }
+        // Its lag in bytes says nothing about the age of its data: a segment may take hours to fill.
+        if state.isTaggedNostream(node.name) { return "tagged nostream" }
         guard let timed = reports[node.name] else { return "no report yet" }
         guard now.since(timed.at) <= .seconds(2) else { return "silent" }
         guard timed.report.isStreaming else { return "not streaming" }

@@ -37,12 +37,16 @@ extension ClusterState {
         return dataNodes.contains { $0.name != node && $0.name != present && !$0.tags.nofailover }
     }
 
+    /// Tags do not apply in a standby cluster.
+    package func isTaggedNostream(_ node: NodeName) -> Bool { !isStandby && nodes[node]?.tags.nostream == true }
+
     // MARK: Following another replica
 
     /// AG25: the replica that `node` is to stream from when `root` is the primary; nil: from the primary itself. What files say may
     /// name nobody, or go in a circle.
     package func wantedUpstream(of node: NodeName, under root: NodeName) -> NodeName? {
         guard node != root, let source = nodes[node]?.tags.replicatefrom, source != root else { return nil }
+        guard !isTaggedNostream(node), !isTaggedNostream(source) else { return nil }
         var passed: Set = [node]
         var next = source
         while next != root {
@@ -59,6 +63,7 @@ extension ClusterState {
         guard let record = nodes[source], record.kind == .data, !record.isFormerMember else {
             return "there is no data node \"\(source)\" in the cluster"
         }
+        guard !isTaggedNostream(source) else { return "node \"\(source)\" is tagged nostream, and keeps no slots for others" }
         var chain = [node, source]
         while let next = chain.last.flatMap({ nodes[$0]?.tags.replicatefrom }) {
             let isKnown = chain.contains(next)
@@ -123,5 +128,6 @@ extension NodeTags {
         noloadbalance = values.noloadbalance == true
         clonefrom = values.clonefrom == true
         replicatefrom = values.replicatefrom.flatMap { NodeName($0) }
+        nostream = values.nostream
     }
 }

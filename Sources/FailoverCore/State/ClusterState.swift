@@ -108,6 +108,8 @@ package struct ClusterIdentity: Sendable, Codable, Hashable {
     package var programs: UInt32?
     /// The `FeatureLevel` at which the cluster was created or last finalized; nil if it was created by version 1.0.0 and never finalized.
     package var finalizedLevel: UInt32?
+    /// The `FeatureLevel` at which the cluster was created; nil if it was created by version 1.0.0.
+    package var createdLevel: UInt32?
     /// The cluster that this one was restored or recovered from.
     package var parentID: ClusterID?
     package init(id: ClusterID, epoch: UInt32, name: String, features: UInt32 = 1) {
@@ -192,7 +194,12 @@ package struct NodeTags: Sendable, Codable, Hashable {
     package var syncPriority: Int?
     /// nil: the primary.
     package var replicatefrom: NodeName?
+    /// nil: false. It implies `nofailover` and `nosync`.
+    package var nostream: Bool?
     package init() {}
+
+    /// The tag to take back before a node with `nofailover` can be promoted.
+    package var barringTag: NodeTag { nostream == true ? .nostream : .nofailover }
 }
 
 package struct PrimaryRecord: Sendable, Codable, Hashable {

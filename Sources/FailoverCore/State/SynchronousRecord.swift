@@ -47,6 +47,12 @@ package struct SynchronousRecord: Sendable, Codable, Hashable {
     package var isSettled: Bool { rules.count <= 1 }
     package var degraded: Bool { mode != .off && (rules.isEmpty || rules.contains { $0.required == 0 }) }
 
+    /// The replicas that have every acknowledged commit, because every rule waits for each of its members.
+    package var alwaysConfirming: [NodeName] {
+        guard mode != .off, rules.allSatisfy({ $0.required == $0.members.count }) else { return [] }
+        return current?.members.filter { member in rules.allSatisfy { $0.members.contains(member) } }.map(\.node) ?? []
+    }
+
     /// A change of the rule in force begins; one that turns waiting on counts only when it is settled (D17).
     ///
     /// With nobody to wait for, a mode that was ordered is degraded from the start, and only a proof promotes (D19).

@@ -18,9 +18,9 @@ enum GuideReads {
         .get("/raft/directives/{id}", about: .init("one order of the leader", rows: ["E05"], DirectiveRow.self)) {
             call throws(BastionError) in try await directive(call)
         },
-        .get("/health", .probe, about: healthAbout) { call throws(BastionError) in try await health(call) },
+        Route(["GET", "HEAD", "OPTIONS"], "/health", .probe, about: healthAbout) { call throws(BastionError) in try await health(call) },
         .get("/cluster", about: .init("routing and members", rows: ["E08", "X13"], ClusterShape.self)) {
-            call throws(BastionError) in try .json(ClusterShape(await call.gateway.view()))
+            call throws(BastionError) in try .json(ClusterShape(await call.patroniView()))
         },
         .get("/cluster/state", about: .init("the cluster on one page", rows: ["E09"], ClusterStateShape.self)) {
             call throws(BastionError) in try .json(ClusterStateShape(await call.gateway.view()))
@@ -35,7 +35,7 @@ enum GuideReads {
             call throws(BastionError) in try .json(NodesShape(await call.gateway.view()))
         },
         .get("/history", about: timelinesAbout) { call throws(BastionError) in
-            try .json(history(await call.gateway.view()))
+            try .json(history(await call.patroniView()))
         },
     ]
 
@@ -48,7 +48,8 @@ enum GuideReads {
     private static let healthAbout = RouteAbout(
         "whether this node can serve", rows: ["E07"],
         answers: [
-            .json(200, "`status` is `ok`", HealthReport.self), .json(503, "any other `status`", HealthReport.self),
+            .json(200, "`status` is `ok`; for OPTIONS and with `api.patroni_compatibility: true`, PostgreSQL runs", HealthReport.self),
+            .json(503, "it is not so", HealthReport.self),
         ])
 
     private static let historyAbout = RouteAbout(
@@ -85,10 +86,13 @@ enum GuideReads {
         return try .json(DirectiveRow(found))
     }
 
-    /// E07: 200 for `ok`, else 503.
+    /// E07: 200 for `ok`, else 503. Patroni asks only whether PostgreSQL runs; no default changes the meaning of GET, because
+    /// pgbastion's own monitoring reads it.
     private static func health(_ call: RouteCall) async throws(BastionError) -> APIResponse {
-        let report = HealthReport(await call.gateway.view())
-        return try .json(report, status: report.status == "ok" ? 200 : 503)
+        let cluster: PatroniView = await call.patroniView()
+        let report = HealthReport(cluster.view)
+        let asksAsPatroni: Bool = call.request.method == "OPTIONS" || call.node.patroniCompatibility() == true
+        return try .json(report, status: (asksAsPatroni ? cluster.isRunning : report.status == "ok") ? 200 : 503)
     }
 
     /// E11: default 20, at most 100.
@@ -97,11 +101,12 @@ enum GuideReads {
         return try .json(HealthHistoryOutput(await call.gateway.view(), limit: Int(limit)))
     }
 
-    /// X12: `[timeline, lsn, reason, time, new_primary]`, oldest first, as Patroni lists it.
-    private static func history(_ view: ClusterView) -> [[HistoryCell]] {
-        view.history.sorted { $0.timeline < $1.timeline }.map { entry in
-            [
-                .number(UInt64(entry.timeline.rawValue)), .number(entry.forkLSN?.rawValue ?? 0), .text(entry.reason),
+    /// X12: `[timeline, lsn, reason, time, new_primary]`, oldest first. Patroni names the timeline that ended, not the new one.
+    private static func history(_ cluster: PatroniView) -> [[HistoryCell]] {
+        cluster.view.history.sorted { $0.timeline < $1.timeline }.compactMap { (entry: TimelineView) -> [HistoryCell]? in
+            guard let timeline = cluster.isCompatible ? entry.parent : entry.timeline else { return nil }
+            return [
+                .number(UInt64(timeline.rawValue)), .number(entry.forkLSN?.rawValue ?? 0), .text(entry.reason),
                 .text(entry.at), .text(entry.node.rawValue),
             ]
         }

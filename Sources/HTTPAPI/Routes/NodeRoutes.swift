@@ -18,7 +18,10 @@ enum NodeRoutes {
             call throws(BastionError) in try .json(CheckShape(await call.gateway.view()))
         },
         .get("/patroni", about: .init("this node's server, as Patroni shows one", rows: ["X11"], PatroniShape.self)) {
-            call throws(BastionError) in try .json(PatroniShape(await call.gateway.view()))
+            call throws(BastionError) in try .json(PatroniShape(await call.patroniView()))
+        },
+        .get("/metrics", about: patroniMetricsAbout) { call throws(BastionError) in
+            APIResponse(status: 200, contentType: metricsType, body: Array(PatroniMetrics.text(of: await call.patroniView()).utf8))
         },
         .get("/openapi.json", about: openAPIAbout) { _ throws(BastionError) in
             APIResponse(status: 200, body: OpenAPIDocument.bytes)
@@ -29,6 +32,12 @@ enum NodeRoutes {
         "read the configuration file of this node again", rows: ["X02"], body: [],
         answers: [.json(200, "what changed; nothing when the file is invalid", ReloadReport.self)])
 
+    private static let metricsType: String = "text/plain; version=0.0.4; charset=utf-8"
+
+    private static let patroniMetricsAbout: RouteAbout = RouteAbout(
+        "Patroni's gauges; pgbastion's own metrics are on metrics.port", rows: ["X11"],
+        answers: [.text("Prometheus text format", "text/plain")])
+
     private static let openAPIAbout = RouteAbout(
         "this document", rows: ["X14"],
         answers: [RouteAbout.Answer(200, "OpenAPI 3.1") { .record([("type", .string("object"))]) }])
@@ -36,7 +45,6 @@ enum NodeRoutes {
     /// E17: the one route of the metrics listener; never needs a token.
     static let metrics = Route.get("/metrics", .probe) { call throws(BastionError) in
         let text = await call.node.metricsText()
-        return APIResponse(
-            status: 200, contentType: "text/plain; version=0.0.4; charset=utf-8", body: Array(text.utf8))
+        return APIResponse(status: 200, contentType: metricsType, body: Array(text.utf8))
     }
 }

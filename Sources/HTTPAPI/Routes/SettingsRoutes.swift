@@ -8,7 +8,7 @@ enum SettingsRoutes {
             "/config",
             about: RouteAbout("effective settings of the cluster, in Patroni's words", rows: ["X12"], ConfigShape.self)
         ) { call throws(BastionError) in
-            try .json(ConfigShape(await call.gateway.view()))
+            try .json(ConfigShape(await call.patroniView()))
         },
         .get(path, about: RouteAbout(PgconfigGetOperation.definition.summary, rows: ["X07"], ManagedShape.self)) {
             call throws(BastionError) in

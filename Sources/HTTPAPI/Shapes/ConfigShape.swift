@@ -3,6 +3,8 @@ import Operations
 
 /// `GET /config` (X12): what holds for the whole cluster, with the names Patroni's dynamic configuration has.
 struct ConfigShape: Codable, Sendable {
+    struct PostgreSQL: Codable, Sendable { var parameters: [String: String] }
+
     /// Seconds of the primary's lease.
     var ttl: Double
     @Nullable var maximumLagOnFailover: UInt64?
@@ -15,9 +17,13 @@ struct ConfigShape: Codable, Sendable {
     var pause: Bool
     var restartHoldSeconds: Double
     var scope: String
-    var capturedAt: String
+    var postgresql: PostgreSQL
+    var standbyCluster: StandbyUpstream?
+    /// Absent with Patroni's compatibility: clients detect a change by the document's hash.
+    var capturedAt: String?
 
-    init(_ view: ClusterView) {
+    init(_ cluster: PatroniView) {
+        let view: ClusterView = cluster.view
         ttl = view.settings.leaseSeconds
         maximumLagOnFailover = view.settings.maxLagBytes
         maximumLagOnFailoverReason = view.settings.maxLagBytes == nil ? "there is no limit" : nil
@@ -28,6 +34,8 @@ struct ConfigShape: Codable, Sendable {
         pause = view.paused != nil
         restartHoldSeconds = view.settings.restartHoldSeconds
         scope = view.clusterName
-        capturedAt = view.capturedAt
+        postgresql = PostgreSQL(parameters: PgconfigOutput(view).parameters)
+        standbyCluster = view.standby?.upstream
+        capturedAt = cluster.isCompatible ? nil : view.capturedAt
     }
 }

@@ -16,6 +16,11 @@ struct PatroniShape: Codable, Sendable {
         var scope: String
         var name: NodeName
     }
+    enum Role: String, Codable, Sendable, CaseIterable {
+        case primary, replica, witness, unknown
+        case standbyLeader = "standby_leader"
+    }
+    struct Product: Codable, Sendable { var version: String }
     struct Sender: Codable, Sendable {
         var applicationName: String
         @Nullable var clientAddr: String?
@@ -23,8 +28,7 @@ struct PatroniShape: Codable, Sendable {
         var syncState: String
     }
     var state: String
-    /// `primary`, `replica`, `witness` or `unknown`
-    var role: NodeRole
+    var role: Role
     @Nullable var postmasterStartTime: String?
     @Nullable var serverVersion: Int?
     @Nullable var timeline: TimelineID?
@@ -35,14 +39,21 @@ struct PatroniShape: Codable, Sendable {
     var clusterUnlocked: Bool
     var pause: Bool
     var patroni: Software
+    var pgbastion: Product
     /// What is not as usual; absent when everything is.
-    var tags: NodeTagValues?
+    var tags: [String: UntypedValue]?
+    /// Like the next four, absent unless it applies: Patroni's clients test for the key.
+    var replicationState: String?
+    var syncStandby: Bool?
+    var quorumStandby: Bool?
+    var pendingRestart: Bool?
+    var scheduledRestart: ScheduledRestart?
 
-    init(_ view: ClusterView) {
-        let own = view.node(named: view.node)
+    init(_ cluster: PatroniView) {
+        let (view, own) = (cluster.view, cluster.own)
         let isPrimary = own?.role == .primary
         state = own.map { ["streaming", "catching_up"].contains($0.state) ? "running" : $0.state } ?? "unknown"
-        role = own?.role ?? .unknown
+        role = own.flatMap { Role(rawValue: $0.role.rawValue) } ?? .unknown
         postmasterStartTime = own?.postmasterStartedAt
         serverVersion = own?.postgresVersion
         timeline = own?.timeline
@@ -62,7 +73,22 @@ struct PatroniShape: Codable, Sendable {
         databaseSystemIdentifier = (own?.systemIdentifier ?? view.systemIdentifier).map { "\($0)" }
         clusterUnlocked = view.primary?.phase != "serving"
         pause = view.paused != nil
-        tags = own?.tags?.unusual
+        tags = own.flatMap(cluster.tags)
         patroni = Software(version: view.version, scope: view.clusterName, name: view.node)
+        pgbastion = Product(version: view.version)
+        replicationState = own.flatMap(cluster.replicationState)
+        let synchronous: PatroniView.SynchronousRole? = role == .replica ? own.flatMap(cluster.synchronousRole) : nil
+        syncStandby = synchronous == .named ? true : nil
+        quorumStandby = synchronous == .quorum ? true : nil
+        pendingRestart = own?.pendingRestart == true ? true : nil
+        scheduledRestart = own.flatMap(cluster.scheduledRestart)
+        guard cluster.isCompatible else { return }
+        let (major, minor, patch) = PatroniView.apiVersion
+        patroni.version = "\(major).\(minor).\(patch)"
+        if let own, own.kind == .data {
+            state = cluster.serverState(of: own)
+            role = isPrimary ? .primary : cluster.isStandbyLeader ? .standbyLeader : .replica
+        }
+        if view.standby?.source != nil { clusterUnlocked = false }
     }
 }

@@ -21,7 +21,7 @@ enum CalmCheck {
             guard node.standing == .ready, let timed = reports[node.name], now.since(timed.at) <= oldest,
                 let facts = timed.report.facts, facts.server != nil, facts.storage == .healthy, !facts.refusesSessions
             else { return false }
-            return timed.report.isStreaming || node.name == state.primary?.node
+            return timed.report.isFollowing || node.name == state.primary?.node
         }
     }
 

@@ -74,7 +74,9 @@ package struct PrimaryAdvisor: Sendable {
         }
         // The failover would be refused without these.
         var commands: [String] = operation.isAutomatic ? [] : ["pgbastion op cancel \(operation.id)"]
-        if state.nodes[newest]?.tags.nofailover == true { commands.append("pgbastion node tag \(newest) nofailover=false") }
+        if let tags = state.nodes[newest]?.tags, tags.nofailover {
+            commands.append("pgbastion node tag \(newest) nofailover=false" + (tags.nostream == true ? " nostream=false" : ""))
+        }
         commands.append("pgbastion failover \(newest) --allow-unknown-loss")
         return RecoveryHint(
             problem:

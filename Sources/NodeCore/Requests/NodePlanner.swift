@@ -13,6 +13,7 @@ struct NodePlanner: RequestPlanner {
         observed.changeChecks.reviewDrain(&review, node: observed.factCollector.facts(of: record))
         let limit: String = timeout.map { "\(DurationValue(.seconds($0)))" } ?? "proxy.drain_timeout"
         review.steps = ["take \(node) out of routing on every proxy", "let its sessions end for \(limit), then close them"]
+        if let shortage = observed.changeChecks.replicaShortage(without: node) { review.steps.append("note: do not stop it: \(shortage)") }
         if let refusal = review.refusal { return .refuse(refusal) }
         let command: ClusterCommand = .setDrained(node: node, drained: true, milliseconds: timeout.map { Int64(max(0, $0) * 1000) })
         return change(command, rules: ["PX3"], summary: "\(node) is drained")
@@ -49,7 +50,7 @@ struct NodePlanner: RequestPlanner {
         // Nobody was appointed since it was fenced: it has the newest data, and is the way out when nobody else can be primary.
         let isLastPrimary: Bool = primary?.memberID == record.memberID && primary?.phase == .ended
         let follows: Bool =
-            primary?.phase == .serving && primary?.node != node && report?.isStreaming == true
+            primary?.phase == .serving && primary?.node != node && report?.isFollowing == true
             && report?.facts?.server?.timeline == primary?.timeline
         // After a restore the operator says which node counts, and nobody can be followed before (D68).
         review.ask(

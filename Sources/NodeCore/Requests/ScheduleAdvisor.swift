@@ -142,7 +142,7 @@ struct ScheduleAdvisor {
             if let old = last?.oldPID, last?.node == node.name, report.guardStatus?.postmasterPID.map({ "\($0)" }) == old {
                 return .soon("nothing is known yet of the new server of \(node.name)")
             }
-            if server.isInRecovery, !report.isStreaming { return .waits("\(node.name) does not stream") }
+            if server.isInRecovery, !report.isFollowing { return .waits("\(node.name) does not stream") }
             if node.standing != .ready { return .waits("\(node.name) is \(node.standing.rawValue)") }
         }
         // A server says a moment after the change which settings wait for its restart.

@@ -21,6 +21,9 @@ struct TagPlanner: RequestPlanner {
             (isNew ? source : nil).flatMap { state.objection(to: $0, asUpstreamOf: node) }
                 .map { BastionError.refusal("replicatefrom.possible", $0, "see `pgbastion topology`") })
         review.ask("successor.left", successorObjection(record, changed))
+        if changed.tags.nosync || source.map({ $0 != state.primary?.node }) == true {
+            observed.changeChecks.reviewReplicasLeft(&review, without: node)
+        }
         review.steps = NodeTag.allCases.compactMap { step($0, record, changed) }
         if let refusal = review.refusal { return .refuse(refusal) }
         return .propose(

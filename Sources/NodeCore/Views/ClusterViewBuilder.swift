@@ -54,6 +54,7 @@ struct ClusterViewBuilder {
         if state.cluster != nil, state.featureLevel < FeatureLevel.supported, observed.upgradeReadiness.finalizeRefusal == nil {
             v.availableFeatureLevel = FeatureLevel.supported
         }
+        v.createdLevel = state.cluster?.createdLevel
         v.standby = observed.standbyView
         v.hold = state.hold.flatMap { hold in
             state.primary.map {
@@ -69,8 +70,10 @@ struct ClusterViewBuilder {
             state.finished.reversed().map(operations.operationView) + state.directives.compactMap(operations.reinitializeView).reversed()
         v.directives = state.directives.map(directiveView)
         v.history = state.timelines.filter { $0.forkLSN != nil }.map {
-            TimelineView(
+            var entry = TimelineView(
                 timeline: $0.timeline, forkLSN: $0.forkLSN, reason: $0.reason, at: WallTime.text(milliseconds: $0.at), node: $0.node)
+            entry.parent = $0.parent.rawValue > 0 && $0.parent < $0.timeline ? $0.parent : nil
+            return entry
         }
         v.tokens = tokenViews
         v.settings.leaseSeconds = Double(state.leases.durationMilliseconds) / 1000
@@ -139,10 +142,14 @@ struct ClusterViewBuilder {
     private var synchronousView: SynchronousView {
         var s = SynchronousView()
         s.mode = state.synchronous.mode.rawValue
-        s.degraded = state.synchronous.degraded
         s.isChanging = state.synchronous.isSettled ? nil : true
         s.required = state.synchronous.current?.required ?? 0
         s.members = state.synchronous.current?.members.map(\.node) ?? []
+        // The file counts too: the cluster may not have taken its value yet.
+        let wanted: Int = max(state.synchronous.wanted, observed.settings.synchronousNodeCount ?? 1)
+        s.wanted = wanted > 1 ? wanted : nil
+        s.degraded = state.synchronous.degraded || (state.synchronous.mode != .off && s.required < wanted)
+        s.namedStandbys = observed.settings.namesStandbys ? state.synchronous.alwaysConfirming : nil
         return s
     }
 
@@ -154,7 +161,7 @@ struct ClusterViewBuilder {
         v.assessment = assessment
         v.drained = node.drained
         v.fenceMethod = node.fence?.method?.rawValue
-        if node.fileTags != nil || node.orderedTags != nil { v.tags = node.saidTags }
+        v.tags = tags(of: node)
         if node.isFormerMember {
             v.role = .unknown
             v.state = "unknown"
@@ -183,10 +190,11 @@ struct ClusterViewBuilder {
         if isPrimary == false, node.kind == .data {
             v.lagBytes = routing.lagBytes(node.name) ?? lagOfStopped(report)
             v.streaming = isFresh && report.isStreaming
+            v.isReplayingArchive = isFresh ? report.isReplayingArchive : nil
             v.upstream = report.isStreaming ? state.sender(to: server) ?? state.primary?.node : nil
         }
         fillReplication(&v, node)
-        let serves = server != nil && report.facts?.refusesSessions != true && (isPrimary || report.isStreaming)
+        let serves = server != nil && report.facts?.refusesSessions != true && (isPrimary || report.isFollowing)
         v.healthy = isFresh && (node.kind == .witness || serves)
         v.rotationReason = node.kind == .data ? routing.reasonOutOfRotation(node) : "witness"
         v.inRotation = isPrimary ? routing.table.primary?.node == node.name : v.rotationReason == nil
@@ -204,6 +212,15 @@ struct ClusterViewBuilder {
         v.job = report.job
         v.virtualAddress = report.address
         return v
+    }
+
+    private func tags(of node: NodeRecord) -> NodeTagsView? {
+        var tags: NodeTagsView = node.saidTags
+        if let custom = reports[node.name]?.report.fileTags?.custom {
+            tags.file = tags.file ?? NodeTagValues()
+            tags.file?.custom = custom
+        }
+        return tags.file == nil && tags.ordered == nil ? nil : tags
     }
 
     /// E10: from the end of a stopped server's own files it counts on.

@@ -20,6 +20,7 @@ package struct DocumentFacts {
                 isAutomatic: active.isTrue("automatic"))
         }
         facts.hasRestartHold = state.isTrue("restart_hold.active")
+        if state.string("synchronous.mode") == "strict" { facts.strictReplicaCount = Int(state.find("synchronous.required")?.integer ?? 0) }
         facts.upstream = state.isTrue("standby.active") ? "another cluster" : nil
         return facts
     }
@@ -32,6 +33,9 @@ package struct DocumentFacts {
         facts.isVoter = node.string("raft.suffrage") == "voter"
         facts.isInContact = node.isTrue("raft.reachable") || node.isTrue("reachable")
         facts.isStreaming = node.isTrue("streaming")
+        facts.isTaggedNostream = node.isTrue("tags.nostream")
+        let source: String? = node.string("tags.replicatefrom")
+        facts.mayBeSynchronous = !node.isTrue("tags.nosync") && (source == nil || source == state.string("primary.name"))
         facts.lagBytes = node.find("lag_bytes")?.integer.flatMap { UInt64(exactly: $0) } ?? 0
         facts.isReplayPaused = node.isTrue("replay_paused")
         facts.longestTransactionSeconds = node.find("longest_transaction_seconds")?.decimal ?? 0

@@ -20,7 +20,7 @@ extension NamedCheck {
             // A witness counts: who goes on to the next node while one is away may stop the cluster.
             let nodes = asked.members.map { asked.ask("node.healthy", [("node", .string($0.name))]) }
             let primary = asked.state.string("primary.name")
-            let streams = asked.dataNodes.filter { $0.name != primary }.map { node in
+            let streams = asked.dataNodes.filter { $0.name != primary && !$0.isTrue("tags.nostream") }.map { node in
                 CheckSubject.known { try node.must("streaming", be: true, or: "replica \(node.name) does not stream") }
             }
             let digests = asked.ask("digest.agrees")
@@ -55,9 +55,11 @@ extension NamedCheck {
         },
         NamedCheck("synchronous.not_degraded", "commits wait for as many replicas as configured") { asked in
             let mode = asked.state.string("synchronous.mode") ?? "-"
+            let required: Int64 = asked.state.find("synchronous.required")?.integer ?? 0
+            let shortage: String = required > 0 ? "commits wait for fewer replicas than configured" : "commits do not wait for a replica"
             return try asked.state.must(
                 "synchronous.degraded", be: false, mode == "off" ? "synchronous replication is off" : nil,
-                or: "synchronous replication (\(mode)) is degraded: commits do not wait for a replica")
+                or: "synchronous replication (\(mode)) is degraded: \(shortage)")
         },
         NamedCheck(
             "raft.failures_tolerated", "one more voter can fail without loss of quorum",

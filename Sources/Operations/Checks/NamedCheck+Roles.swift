@@ -86,6 +86,9 @@ extension NamedCheck {
 
     private static func isCaughtUp(_ node: StatePlace, _ asked: CheckSubject) throws -> ConditionResult {
         let (limit, oldest) = (try asked.size("max_lag"), try asked.seconds("max_age"))
+        if node.isTrue("tags.nostream"), node.isFalse("streaming") {
+            return try node.must("healthy", be: true, "\(node.name) replays the WAL archive", or: "\(node.name) is not healthy")
+        }
         // The primary that a whole cluster follows may be gone: what counts is that its last position was reached.
         let isFollower = asked.state.isTrue("standby.active") && node.find("lag_bytes") != nil
         var facts = try asked.facts(of: node)

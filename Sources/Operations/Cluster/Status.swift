@@ -89,6 +89,8 @@ package struct StatusOutput: OperationOutput {
         package var members: [NodeName]
         /// true while a change of the set is not settled, when a failover needs the former members too; absent otherwise.
         package var changing: Bool?
+        /// `synchronous.node_count`; absent while it is 1.
+        package var wanted: Int?
     }
 
     package var cluster: Cluster
@@ -137,7 +139,7 @@ package struct StatusOutput: OperationOutput {
             address: view.virtualAddress.map { String($0.address.prefix { $0 != "/" }) })
         synchronous = Synchronous(
             mode: view.synchronous.mode, degraded: view.synchronous.degraded, required: view.synchronous.required,
-            members: view.synchronous.members, changing: view.synchronous.isChanging)
+            members: view.synchronous.members, changing: view.synchronous.isChanging, wanted: view.synchronous.wanted)
         operation = view.operation.map(OperationRow.init)
         let open = view.planRows.filter { $0.endedAt == nil }
         planned = open.isEmpty ? nil : open
@@ -175,7 +177,7 @@ package struct StatusOutput: OperationOutput {
         for node in view.nodes where !node.healthy { findings.append("\(node.name) is not healthy: \(node.state)") }
         findings += view.nodes.compactMap { node in node.job.obstacle.map { "\(node.name): \($0)" } }
         findings += view.nodes.flatMap { node in (node.readinessProblems ?? []).map { "\(node.name): \(VisibleText.line($0))" } }
-        for node in view.nodes where node.healthy && node.role == .replica && node.streaming != true {
+        for node in view.nodes where node.healthy && node.role == .replica && node.streaming != true && node.isReplayingArchive != true {
             findings.append("\(node.name) does not stream")
         }
         findings += view.leftLogicalSlots.map { "\($0.node): \($0.text)" }
@@ -231,7 +233,7 @@ extension StatusOutput {
             synchronous.mode == "off"
             ? "sync off"
             : "sync \(synchronous.mode) \(synchronous.required) of \(synchronous.members.count)"
-                + (synchronous.degraded ? " DEGRADED" : "")
+                + (synchronous.degraded ? " DEGRADED" + (synchronous.wanted.map { " (\($0) wanted)" } ?? "") : "")
         let follows = standbyOf.map { of in
             "standby of \(of), \(standby.lagBytes.map { "lag \(SizeValue(bytes: $0))" } ?? "lag unknown")"
         }

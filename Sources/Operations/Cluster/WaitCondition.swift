@@ -114,7 +114,8 @@ package struct WaitCondition: Sendable, Hashable {
     }
 
     private func replicas(_ view: ClusterView) -> [NodeView] {
-        view.nodes.filter { node == nil ? $0.role == .replica || ($0.kind == .data && $0.role == .unknown) : true }
+        guard node == nil else { return view.nodes }
+        return view.nodes.filter { $0.kind == .data && ($0.role == .replica || $0.role == .unknown) && $0.isReplayingArchive != true }
     }
 
     /// Over no node at all a condition does not hold.

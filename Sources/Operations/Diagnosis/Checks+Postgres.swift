@@ -3,6 +3,8 @@ import ClusterModel
 /// Categories `postgres`, `replication`, `vip` and `upgrade`.
 extension DiagnosisCheck {
     private static let largestLag: UInt64 = 10 << 20
+    /// One segment of the default size is being written, and one is on its way through the archive.
+    private static let largestArchiveLag: UInt64 = largestLag + (32 << 20)
 
     static let postgres: [DiagnosisCheck] = [
         server(
@@ -150,8 +152,8 @@ extension DiagnosisCheck {
     static let replication: [DiagnosisCheck] = [
         cluster("replication", "streaming", .error, asks: "every replica streams", hint: "see `pgbastion lag` and the replica's log") {
             view in
-            let replicas = view.replicas
-            guard !replicas.isEmpty else { return .skipped("there is no replica") }
+            let replicas = view.replicas.filter { $0.isReplayingArchive != true || $0.job.obstacle != nil }
+            guard !replicas.isEmpty else { return .skipped(view.replicas.isEmpty ? "there is no replica" : "no replica is to stream") }
             let idle = replicas.filter { $0.streaming != true }
             guard !idle.isEmpty else { return .ok(count(replicas.count, "replica") + " stream") }
             let obstacles = idle.compactMap { node in node.job.obstacle.map { "\(node.name): \($0)" } }
@@ -163,7 +165,7 @@ extension DiagnosisCheck {
             view in
             let replicas = view.replicas
             guard !replicas.isEmpty else { return .skipped("there is no replica") }
-            let behind = replicas.filter { ($0.lagBytes ?? 0) > largestLag }
+            let behind = replicas.filter { ($0.lagBytes ?? 0) > ($0.isReplayingArchive == true ? largestArchiveLag : largestLag) }
             if !behind.isEmpty {
                 return .fail(
                     behind.map { "\($0.name) is \(SizeValue(bytes: $0.lagBytes ?? 0).description) behind" }.joined(separator: ", "))

@@ -22,7 +22,7 @@ extension DiagnosisCheck {
             hint: "see `pgbastion topology`; correct it with `pgbastion node tag NODE replicatefrom=OTHER`"
         ) { view in
             let told = view.nodes.compactMap { node -> (node: NodeView, source: String)? in
-                guard node.kind == .data, node.name != view.primary?.name else { return nil }
+                guard node.kind == .data, node.name != view.primary?.name, node.isReplayingArchive != true else { return nil }
                 return (node.tags?.unusual?.replicatefrom).map { (node: node, source: $0) }
             }
             let wrong = told.compactMap { node, source -> String? in

@@ -52,6 +52,7 @@ package enum RuleTable {
         peer.caught_up the member has caught up
         peer.is_voter the member is a voter
         successor.left another node may take over from the primary
+        synchronous.replicas_left in mode strict, as many replicas remain as synchronous.node_count asks for
         replicatefrom.possible the node to stream from has data and does not itself follow this one
         members.upgraded every member's program can read the change
         slot.inactive nobody streams from the slot

@@ -37,7 +37,7 @@ package enum PeerRemoveOperation: CatalogueOperation {
                 name: "force", kind: .flag, help: "remove the primary's node, or give up quorum",
                 raisesRiskTo: .destructive),
         ],
-        risk: .disruptive, scope: .leader, checks: ["node.not_primary*", "membership.removal_safe*"],
+        risk: .disruptive, scope: .leader, checks: ["node.not_primary*", "membership.removal_safe*", "synchronous.replicas_left*"],
         errorCodes: [.preconditionFailed, .onlyVoter, .notFound, .noLeader, .timeout],
         examples: ["pgbastion peer remove node3 --yes"], aliases: ["remove-node"])
 

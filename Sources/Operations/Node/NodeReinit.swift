@@ -45,7 +45,7 @@ package enum NodeReinitOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "keep_old", kind: .duration, help: "how long the replaced data directory is kept", defaultText: "7d", example: "0"),
         ],
-        risk: .disruptive, scope: .leader, checks: ["node.not_primary", "node.healthy"], isIdempotent: false,
+        risk: .disruptive, scope: .leader, checks: ["node.not_primary", "node.healthy", "synchronous.replicas_left*"], isIdempotent: false,
         errorCodes: [.preconditionFailed, .locked, .notFound, .noLeader, .timeout, .failed],
         examples: ["pgbastion node reinit node3 --yes", "pgbastion reinit node3 --method basebackup --yes"],
         aliases: ["reinit", "reinitialize"])

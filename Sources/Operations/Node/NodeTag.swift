@@ -13,7 +13,8 @@ package enum NodeTagOperation: CatalogueOperation {
         discussion: """
             TAG=VALUE sets a tag, TAG- takes back what this command set. What is set here wins over node.tags in the node's \
             configuration file. Tags: nofailover, failover_priority, nosync, sync_priority, noloadbalance, clonefrom, \
-            replicatefrom. Without any, or with --list, the tags are shown with who said them.
+            replicatefrom, nostream. Without any, or with --list, the tags are shown with who said them. Custom tags are set in \
+            the file only.
             """,
         parameters: [
             .theNode(example: "node3"),
@@ -22,7 +23,8 @@ package enum NodeTagOperation: CatalogueOperation {
                 limits: ParameterLimits(longest: 100, form: "^(nosync|noloadbalance|clonefrom)(=true|=false|-)$")),
             ParameterDefinition(name: "list", kind: .flag, help: "show the tags and change nothing"),
         ],
-        risk: .reversible, scope: .leader, checks: ["node.has_data", "members.upgraded", "replicatefrom.possible", "successor.left*"],
+        risk: .reversible, scope: .leader,
+        checks: ["node.has_data", "members.upgraded", "replicatefrom.possible", "successor.left*", "synchronous.replicas_left*"],
         errorCodes: [.preconditionFailed, .notFound, .invalidRequest, .noLeader],
         examples: [
             "pgbastion node tag node3 nofailover=true sync_priority=50", "pgbastion node tag node3 nofailover-",
@@ -103,9 +105,22 @@ package struct NodeTagOutput: OperationOutput {
             fileValue = ordered != nil && file != ordered ? file : nil
         }
 
+        private init(custom name: String, value: String) {
+            self.name = name
+            self.value = value
+            source = .file
+            fileValue = nil
+        }
+
+        /// The built-in tags, then the custom ones.
+        static func all(_ tags: NodeTagsView?) -> [Tag] {
+            NodeTag.allCases.map { Tag($0, tags) }
+                + (tags?.file?.custom ?? [:]).sorted { $0.key < $1.key }.map { Tag(custom: $0.key, value: $0.value) }
+        }
+
         /// Those of which somebody said something.
         package static func said(_ tags: NodeTagsView?) -> [Tag] {
-            NodeTag.allCases.map { Tag($0, tags) }.filter { $0.source != .standard }
+            all(tags).filter { $0.source != .standard }
         }
     }
 
@@ -118,7 +133,7 @@ package struct NodeTagOutput: OperationOutput {
 
     init(_ node: NodeView) {
         self.node = node.name
-        tags = NodeTag.allCases.map { Tag($0, node.tags) }
+        tags = Tag.all(node.tags)
         (alreadySo, summary, plan) = (true, "", nil)
         notes = node.tags.map(NodeTagOutput.contradictions) ?? []
     }
@@ -126,7 +141,7 @@ package struct NodeTagOutput: OperationOutput {
     init(_ view: ClusterView, _ name: NodeName, _ reply: ClusterReply) {
         let node = view.node(named: name)
         self.node = name
-        tags = NodeTag.allCases.map { Tag($0, node?.tags) }
+        tags = Tag.all(node?.tags)
         (alreadySo, summary, plan) = (reply.alreadySo, reply.summary, reply.plan)
         notes = node?.tags.map(NodeTagOutput.contradictions) ?? []
     }
@@ -139,6 +154,7 @@ package struct NodeTagOutput: OperationOutput {
             notes.append("failover_priority has no effect: nofailover is true")
         }
         if values.nosync == true, values.syncPriority ?? 0 > 0 { notes.append("sync_priority has no effect: nosync is true") }
+        if values.nostream == true, values.replicatefrom?.isEmpty == false { notes.append("replicatefrom has no effect: nostream is true") }
         return notes
     }
 

@@ -161,6 +161,8 @@ package struct StateNode: Codable, Sendable {
         package var noloadbalance = false
         package var clonefrom = false
         @Nullable package var replicatefrom: String? = nil
+        /// Absent unless it is set.
+        package var nostream: Bool?
 
         init(_ values: NodeTagValues?) {
             guard let values else { return }
@@ -171,6 +173,7 @@ package struct StateNode: Codable, Sendable {
             noloadbalance = values.noloadbalance == true
             clonefrom = values.clonefrom == true
             replicatefrom = values.replicatefrom
+            nostream = values.nostream
         }
     }
     package struct Member: Codable, Sendable {

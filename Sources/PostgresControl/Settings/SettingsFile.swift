@@ -17,6 +17,8 @@ struct SettingsFile: Sendable {
         var all = version.streamSettings.merging(own) { stream, _ in stream }
         let restore = managed.parameters["restore_command"] ?? input.methodRestoreCommand
         all["restore_command"] = managed.usesArchive == true && version.restoreCommandIsReloadable ? restore ?? "" : ""
+        // Without an upstream, PostgreSQL runs the command at this interval for as long as it waits for the next segment.
+        if managed.usesArchive == true, managed.upstream == nil { all["wal_retrieve_retry_interval"] = "5s" }
         // What it is when it is needed.
         if let restore { all[SettingsFile.restoreSetting] = restore }
         // The command line says so as well; a server that was adopted has another one until its next start (DE10).

@@ -33,6 +33,7 @@ struct TagWords {
     private static func value(_ tag: NodeTag, _ text: String) -> JSONValue {
         switch tag {
         case .nofailover, .nosync, .noloadbalance, .clonefrom: .bool(text == "true")
+        case .nostream: text == "true" ? .bool(true) : .null
         case .failoverPriority, .syncPriority: .number(text)
         case .replicatefrom: text.isEmpty ? .null : .string(text)
         }

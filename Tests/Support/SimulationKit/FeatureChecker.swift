@@ -20,6 +20,9 @@ final class FeatureChecker {
         if state.plans?.isEmpty == false, state.featureLevel < FeatureLevel.plans {
             sim.violate("RA20", "an operation was scheduled at feature level \(state.featureLevel)")
         }
+        if synchronous.wanted > 1, state.featureLevel < FeatureLevel.synchronousNodeCount {
+            sim.violate("RA20", "\(synchronous.wanted) synchronous replicas are wanted at feature level \(state.featureLevel)")
+        }
         if state.featureLevel > sim.plan.programLevels.first ?? .max { sim.mark("feature level raised") }
         for plan in state.plans ?? [] { check(plan, sim) }
     }

@@ -112,6 +112,8 @@ package final class CommitChecker {
     private var surviving: Set<UInt64> = []
     /// When synchronous replication was last turned off.
     var turnedOffAt: Int64?
+    /// The most replicas that a commit in settled strict mode has waited for. No run lowers `synchronous.node_count`.
+    private var strictCount = 0
     package var acknowledgedCount: Int { acknowledgedRows.count }
     package var protectedCount: Int { protected.count }
 
@@ -124,6 +126,11 @@ package final class CommitChecker {
         if synchronous.mode == .strict, synchronous.isSettled, isCurrent, server.names.required == 0 {
             sim.violate("D20", "\(machine.name) acknowledged row \(row) without a replica in strict mode")
         }
+        if isCurrent, server.names.required > 1 { sim.mark("several synchronous replicas") }
+        if synchronous.mode == .strict, isCurrent, server.names.required < strictCount {
+            sim.violate("D20", "\(machine.name) acknowledged row \(row) with \(server.names.required) of \(strictCount) replicas")
+        }
+        if synchronous.mode == .strict, synchronous.isSettled, isCurrent, synchronous.wanted > 1 { strictCount = server.names.required }
         guard synchronous.mode != .off, !synchronous.degraded else { return }
         // A server that should be gone (AS1 broken) and never waited for standbys promised nothing.
         guard isCurrent || server.names.required > 0 else { return }

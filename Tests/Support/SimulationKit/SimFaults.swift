@@ -143,7 +143,8 @@ package final class SimFaults {
             if random.chance(0.5) { sim.after(random.time(500...4000)) { [self] in sim.operators?.ask(.releaseHold(node: node)) } }
         case .tag:
             var set = SimPlan.drawnTags(&random, nodes: sim.machines.count - sim.plan.witnesses, mayBeBarred: true)
-            let removed = NodeTag.allCases.filter { _ in random.chance(0.3) }
+            // The simulator has no WAL archive.
+            let removed = NodeTag.allCases.filter { $0 != .nostream && random.chance(0.3) }
             for tag in removed { set.set(tag, to: nil) }
             sim.operators?.ask(.tag(node: machine.name, set: set, removed: removed))
         case .cancel:

@@ -8,11 +8,25 @@ extension SimPlan {
     package static func swarm(_ seed: UInt64) -> SimPlan {
         var plan = SimPlan.basic(seed)
         var random = SimRandom(seed: seed &* 0x27D4_EB2F &+ 53)
+        var counts = SimRandom(seed: seed &* 0x1656_67B1 &+ 71)
+        // By the last digit, which no seed of a named regression or a mutation had, so that those stay what they were.
+        let drawsNodeCount = seed % 10 == 9
+        if drawsNodeCount { plan.nodes = max(plan.nodes, counts.int(3...5)) }
         plan.drawMembers(&random)
         plan.drawStorage(&random)
         plan.drawOperations(&random)
         plan.drawTiming(&random)
+        if drawsNodeCount { plan.drawNodeCount(&counts) }
         return plan
+    }
+
+    private mutating func drawNodeCount(_ random: inout SimRandom) {
+        let replicas = nodes - witnesses - 1
+        settings.policy.namesStandbys = random.chance(0.3)
+        guard replicas >= 2 else { return }
+        settings.policy.synchronousNodeCount = random.int((settings.policy.namesStandbys ? 1 : 2)...min(3, replicas))
+        settings.policy.synchronousMode = random.pick([.strict, .quorum])
+        faults += [.lagThenLose, .failover, .switchover]
     }
 
     private mutating func drawMembers(_ random: inout SimRandom) {
@@ -76,6 +90,7 @@ extension SimPlan {
         let features: [(Bool, String)] = [
             (witnesses > 0, "witness"), (settings.policy.synchronousMode == .strict, "strict"), (!tags.isEmpty, "tags"),
             (encrypts, "encryption"), (!programLevels.isEmpty, "mixed levels"), (hasConsumer, "consumer"),
+            (settings.policy.namesStandbys, "named standbys"),
         ]
         return features.filter(\.0).map(\.1)
     }

@@ -153,8 +153,8 @@ package final class Simulation {
         guard let server = machine(primary.node)?.postgres.server, server.acceptsWrites else { return "the primary does not write" }
         let replicas = state.dataNodes.filter { $0.name != primary.node }
         let possible = replicas.count { state.mayBeSynchronous($0, under: primary.node) }
-        // D20: the tags leave no replica that commits may wait for.
-        let blocksCommits = state.synchronous.mode == .strict && possible == 0
+        // D20: the tags leave too few replicas that commits may wait for.
+        let blocksCommits = state.synchronous.mode == .strict && possible < state.synchronous.wanted
         for machine in machines where machine.isWanted {
             guard machine.daemon.process.isAlive else { return "the daemon of \(machine.name) is down" }
             guard let node = state.nodes[machine.name], node.memberID == machine.memberID else {
@@ -173,6 +173,10 @@ package final class Simulation {
         guard replicas.count < 2 || possible == 0 || !state.synchronous.degraded else { return "degraded" }
         let mode = plan.settings.policy.synchronousMode
         guard possible < (mode == nil ? 2 : 1) || state.synchronous.mode == mode ?? .quorum else { return "the synchronous mode is wrong" }
+        if let count = plan.settings.policy.synchronousNodeCount, state.featureLevel >= FeatureLevel.synchronousNodeCount {
+            let required = state.synchronous.current?.required
+            guard required == min(count, possible) else { return "commits wait for \(required ?? 0) replicas, not \(count)" }
+        }
         return consumer?.isCaughtUp == false ? "the consumer does not read" : nil
     }
 }
