@@ -173,6 +173,10 @@ __attribute__((noreturn)) static void execute(const pgb_spawn_request *request, 
     }
     default_signals();
     pgb_set_oom_score_adj(0);
+    // Where the unit permits it, a postmaster whose backends reset their score is protected, as under Debian's unit.
+    for (char *const *variable = request->environment; *variable != NULL; variable++) {
+        if (strncmp(*variable, "PG_OOM_ADJUST_FILE=", 19) == 0) pgb_set_oom_score_adj(-900);
+    }
     // Before anything that may wait for a disk: a lock or a socket must not live on in a child that hangs.
     close_from(3);
     int null = open("/dev/null", O_RDONLY);

@@ -9,6 +9,10 @@ package enum FeatureLevel {
     package static let journals: UInt32 = 4
     /// Access rules and rotated secrets in the replicated state.
     package static let accessRules: UInt32 = 4
+    /// Managed settings are judged by `SettingScope`, not by their spelling.
+    package static let settingScopes: UInt32 = 4
+    /// Abandoned promotions do not push the timelines that served out of the state.
+    package static let keptTimelines: UInt32 = 4
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

@@ -8,6 +8,8 @@ package enum HookAction: String, Sendable, Hashable, CaseIterable {
     case onRoleChange = "on_role_change"
     /// It may refuse.
     case beforePromotion = "before_promotion"
+    /// After `initdb`, on a private server. It may refuse.
+    case postInit = "post_init"
 }
 
 /// The role of a node's PostgreSQL, in Patroni's words.
@@ -26,6 +28,9 @@ package struct HookCall: Sendable, Hashable {
     /// The primary of the cluster, as this node knows it.
     package var primary: NodeName?
     package var operationID: String?
+    package var operationKind: String?
+    /// The primary that this operation replaces.
+    package var previousPrimary: NodeName?
     /// Of `beforePromotion`: what its answer is about.
     package var token: FencingToken?
 

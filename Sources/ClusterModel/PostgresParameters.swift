@@ -29,52 +29,45 @@ package enum PostgresParameterRules {
         name == walLevel && levels.indices.contains(number) ? levels[number] : "\(number)"
     }
 
-    private static let ours: Set<String> = [
-        "primary_conninfo", "primary_slot_name", "restore_command", "synchronous_standby_names", "cluster_name", "port",
-        "hot_standby", "wal_log_hints", "restart_after_crash", "listen_addresses", "bonjour", "bonjour_name",
-        "wal_retrieve_retry_interval", "wal_receiver_timeout", "wal_sender_timeout", "allow_alter_system",
-        "include", "include_dir", "include_if_exists", "external_pid_file", "idle_replication_slot_timeout",
-        "data_sync_retry", "fsync", "full_page_writes", "role", "session_authorization", "is_superuser",
-        "zero_damaged_pages", "ignore_checksum_failure", "remove_temp_files_after_crash", "wal_sync_method",
-    ]
-    private static let ourPrefixes = ["pgbastion.", "recovery_", "unix_socket_", "ssl", "krb_", "trace_", "transaction_"]
-    private static let programParts = ["command", "library", "libraries", "preload", "provider", "dynamic_library_path"]
-    private static let fileEndings = ["_file", "_directory", "_path", "_program"]
-
-    /// Why `name` cannot be managed; nil: it can.
+    /// Why `name` cannot be managed for the whole cluster without an override; nil: it can.
     package static func refusal(of name: String) -> String? {
         guard isName(name) else { return "\"\(name.prefix(64))\" is not the name of a setting" }
-        if commandLine.contains(name) { return nil }
-        if ours.contains(name) || ourPrefixes.contains(where: name.hasPrefix) {
-            return "\"\(name)\" belongs to pgbastion or protects what it promises"
+        switch SettingScope(name: name) {
+        case .cluster: return nil
+        case .privileged: return "\"\(name)\" can run programs, load code or name files on every node"
+        case .node: return "\"\(name)\" is a setting of one node"
+        case .reserved: return "\"\(name)\" belongs to pgbastion or protects what it promises"
         }
-        if programParts.contains(where: name.contains) { return "\"\(name)\" runs programs or loads code" }
-        if fileEndings.contains(where: name.hasSuffix) { return "\"\(name)\" names files of one machine" }
-        return nil
     }
 
-    /// They run programs on every node, or load code: an administrator may manage them by passing the check `pgconfig.allowed`.
+    /// Whether the cluster state can hold `name` from `FeatureLevel.settingScopes` on.
+    package static func isManageable(name: String) -> Bool { isName(name) && [.cluster, .privileged].contains(SettingScope(name: name)) }
+
+    /// The settings that need an override and that older versions manage as well.
     package static let archiving: Set<String> = ["archive_command", "archive_library", "restore_command"]
+
+    /// Lists of libraries. A missing one stops the server from starting, or every session.
+    package static let libraryLists: Set<String> = ["shared_preload_libraries", "session_preload_libraries"]
+
+    /// Any text is a valid command, and it may hold a secret that must not appear in a process list.
+    package static func isCommand(name: String) -> Bool { name.hasSuffix("command") }
 
     /// The check `pgconfig.allowed`: why these changes are refused; nil: they are not.
     package static func refusal(set: Set<String>, unset: Set<String>, overrides: Set<String>) -> BastionError? {
         let id = "pgconfig.allowed"
         let refused = (set.sorted() + unset.sorted()).compactMap { name -> FailedCheck? in
             guard let refusal = refusal(of: name) else { return nil }
-            guard archiving.contains(name) else { return FailedCheck(id: id, path: name, actual: refusal) }
+            guard isManageable(name: name) else { return FailedCheck(id: id, path: name, actual: refusal) }
             guard set.contains(name), !overrides.contains(id) else { return nil }
-            return FailedCheck(id: id, path: name, actual: "\"\(name)\" runs programs on every node", overridable: true)
+            return FailedCheck(id: id, path: name, actual: refusal, overridable: true)
         }
         guard let first = refused.first else { return nil }
+        let localHint: String? =
+            set.contains { SettingScope(name: $0) == .node } ? "set it in postgresql.local_parameters of each node's configuration" : nil
         return BastionError(
             .preconditionFailed, "refused: \(first.actual ?? "")",
             detail: refused.map { "check \(id): \($0.actual ?? "")." }.joined(separator: "\n") + " Nothing was changed.",
-            hint: refused.allSatisfy(\.overridable) ? "an administrator may pass it with `--override \(id)`" : nil, checks: refused)
-    }
-
-    /// The same while a member's program is of the first version, which manages no `wal_level`.
-    package static func firstRefusal(of name: String) -> String? {
-        name == walLevel ? "\"\(name)\" belongs to pgbastion or protects what it promises" : refusal(of: name)
+            hint: refused.allSatisfy(\.overridable) ? "an administrator may pass it with `--override \(id)`" : localHint, checks: refused)
     }
 
     /// Lower case, at most 63 bytes; an extension's name has one dot.
@@ -91,6 +84,11 @@ package enum PostgresParameterRules {
     package static func problem(with value: String, of name: String) -> String? {
         guard value.utf8.count <= 4096 else { return "the value is longer than 4096 bytes" }
         guard value.utf8.allSatisfy({ $0 >= 32 && $0 != 127 }) else { return "the value has a control character" }
+        if name == "wal_sender_timeout" {
+            // A lost replica leaves the synchronous set only after this time, and 0 would turn that off.
+            let isInRange: Bool = SettingDefinition.number(value, unit: "s", assuming: "ms").map { (5...600).contains($0) } ?? false
+            return isInRange ? nil : "the value must be from 5s to 10min"
+        }
         guard commandLine.contains(name) else { return nil }
         if name == walLevel {
             if value == "minimal" { return "with `minimal` no replica can follow and no copy be made; use `replica` or `logical`" }

@@ -68,6 +68,7 @@ package enum ConfigurationSchema {
         // What a YAML parser takes for a number (`name: 1`) is a text here.
         case .pattern(let expression): ["type": .array(["string", "number"]), "pattern": .string(expression)]
         case .method: method
+        case .settings: ["type": "object", "additionalProperties": ["type": .array(["string", "number", "boolean"])]]
         }
     }
 
@@ -99,6 +100,7 @@ extension ValueForm {
         switch self {
         case .flag, .constantFlag: .bool(text == "true")
         case .integer, .number: Int(text).map { .integer($0) }
+        case .settings: nil
         case .size, .rate: Int(text).map { .integer($0) } ?? .string(text)
         case .text, .duration, .choice, .pattern, .method: .string(text)
         }

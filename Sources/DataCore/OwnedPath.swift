@@ -68,7 +68,7 @@ package struct OwnedPath: Sendable, Hashable {
         }
         if name == "saved-configuration" { return true }
         // Temporary directories, named by mkdtemp.
-        if name.wholeMatch(of: /pgbastion-(?:recovery|drill|backup|alerts)-[A-Za-z0-9]{6}/) != nil { return true }
+        if name.wholeMatch(of: /pgbastion-(?:recovery|drill|backup|alerts|init)-[A-Za-z0-9]{6}/) != nil { return true }
         // Beside the Raft directory, or inside it if it is a mount point. What a restore or a recovery replaced is never deleted.
         if name.wholeMatch(of: /.*\.(?:reset|undone|old-copy|restore)-\d{8}T\d{6}Z/) != nil { return true }
         // Version 1.0.0 made a directory beside the WAL and each tablespace for every clone.

@@ -47,7 +47,10 @@ package enum GuardProcess {
         if pgb_become_subreaper() != 0 { limitations.append("orphaned backends are not adopted (child subreaper)") }
         if pgb_lock_memory() != 0 { limitations.append("memory is not locked (memlock limit)") }
         if pgb_become_realtime(10) != 0 { limitations.append("no real-time priority (rtprio limit)") }
-        if pgb_set_oom_score_adj(-1000) != 0 { limitations.append("the out-of-memory killer may choose the guard") }
+        // The shipped unit permits -900.
+        if pgb_set_oom_score_adj(-1000) != 0, pgb_set_oom_score_adj(-900) != 0 {
+            limitations.append("the out-of-memory killer may choose the guard")
+        }
         return limitations
     }
 }

@@ -13,6 +13,7 @@ extension BastionNode {
         context.requiresWatchdog = policy.settings.requiresWatchdog
         context.promotion = promotionPermission
         context.permanentSlots = policy.settings.permanentSlots
+        context.localParameters = policy.settings.localParameters
         context.promoteTimeout = policy.settings.promoteTimeout
         return context
     }

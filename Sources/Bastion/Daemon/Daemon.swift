@@ -114,11 +114,11 @@ package final class Daemon: Sendable {
         let desk = NodeDesk()
         gateway = DaemonGateway(
             driver: driver, transport: transport, health: health, me: configuration.node.name, desk: desk, memberWatch: memberWatch)
+        hooks = HookDesk(configuration, log: { effects.log($0) }, answer: { submit(.hookAnswered($0, refusal: $1)) })
         (postgres, guardLink) = Daemon.makePostgres(
             configuration, program: program, submit: submit, effects: effects, metrics: metrics, health: health,
             secrets: SecretsClient(driver: driver, transport: transport, member: identity.memberID),
-            cluster: identity.clusterID)
-        hooks = HookDesk(configuration, log: { effects.log($0) }, answer: { submit(.hookAnswered($0, refusal: $1)) })
+            cluster: identity.clusterID, postInit: hooks.postInit)
         effects.connect(hooks)
         access = AccessDirectory(live: live, gateway: gateway, postgres: postgres, log: { effects.log($0) })
         effects.connect(access)
@@ -144,6 +144,8 @@ package final class Daemon: Sendable {
             try transport.protect(with: configuration.memberKeys, files: configuration.memberCertificates)
         }
         live.onApplied { [hooks] in hooks.reload($0) }
+        ParameterCheck.logLocalProblems(configuration: configuration, log: { effects.log($0) })
+        live.onApplied { ParameterCheck.logLocalProblems(configuration: $0, log: { effects.log($0) }) }
         live.onApplied { [certificates, proxy] _ in
             // proxy.tls_names may have changed.
             _ = certificates.check(leads: false)
@@ -200,10 +202,13 @@ package final class Daemon: Sendable {
 
     private static func makePostgres(
         _ configuration: NodeConfiguration, program: String, submit: @escaping @Sendable (NodeInput) -> Void,
-        effects: EffectRouter, metrics: NodeMetrics, health: HealthHistory, secrets: SecretsClient, cluster: ClusterID?
+        effects: EffectRouter, metrics: NodeMetrics, health: HealthHistory, secrets: SecretsClient, cluster: ClusterID?,
+        postInit: PostInitHook?
     ) -> (PostgresLink?, GuardLink?) {
         guard let settings = configuration.postgresql, let directory = settings.dataDirectory else { return (nil, nil) }
-        let server = PostgresServer(configuration.postgresInput(settings, dataDirectory: directory))
+        var input: PostgresSettingsInput = configuration.postgresInput(settings, dataDirectory: directory)
+        input.postInit = postInit
+        let server = PostgresServer(input)
         var guardArguments = configuration.guardArguments
         guardArguments.clusterID = cluster
         let link = PostgresLink(

@@ -85,7 +85,7 @@ extension NodeConfiguration {
         var input = PostgresSettingsInput(
             binDirectory: postgres.binDirectory ?? "/usr/lib/postgresql/15/bin", dataDirectory: dataDirectory,
             stateDirectory: node.stateDirectory, socketDirectory: socket, port: postgres.port.number,
-            listenAddresses: isLoopback ? [node.address.text] : ["*"],
+            listenAddresses: !postgres.listenAddresses.isEmpty ? postgres.listenAddresses : isLoopback ? [node.address.text] : ["*"],
             logFile: node.stateDirectory + "/postgresql/postgresql.log")
         input.superuser = postgres.superuser
         input.database = postgres.connection.database
@@ -98,6 +98,7 @@ extension NodeConfiguration {
         input.nodeAddress = node.address.text
         input.copyMethods = postgres.clone.methods
         input.restorePlan = postgres.restorePlan
+        input.initdbOptions = postgres.initdbOptions
         input.certificate = ServerCertificate(certificate: ownCertificates.certificate, key: ownCertificates.key)
         return input
     }
@@ -133,6 +134,8 @@ extension NodeConfiguration {
         p.requiresWatchdog = watchdog.mode == .required
         p.asksBeforePromotion = !hooks.beforePromotion.isEmpty
         p.permanentSlots = postgresql?.permanentSlots ?? []
+        p.initialParameters = postgresql?.initialParameters ?? [:]
+        p.localParameters = postgresql?.localParameters ?? [:]
         p.tags = node.tags
         p.standbyUpstream = standbyCluster.map { StandbyUpstream(host: $0.host.text, port: $0.port.number, slot: $0.slot) }
         switch failover.onPostmasterCrash {

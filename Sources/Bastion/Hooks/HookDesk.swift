@@ -3,6 +3,7 @@ import ConfigFiles
 import Dispatch
 import Glibc
 import NodeCore
+import PostgresControl
 import Synchronization
 
 /// Runs the operator's programs (`hooks.*`) beside everything else: neither the guard nor the core waits for one.
@@ -20,6 +21,8 @@ final class HookDesk: Sendable {
     private let node: NodeName
     private let settings: Mutex<NodeConfiguration>
     private let places = Mutex<[Place: Occupation]>([:])
+    /// Appointments whose `before_promotion` has not been answered.
+    private let unanswered = Mutex<Set<FencingToken>>([])
     private let queues: [Place: DispatchQueue]
     private let log: @Sendable (NodeEvent) -> Void
     private let answer: @Sendable (FencingToken, String?) -> Void
@@ -52,7 +55,48 @@ final class HookDesk: Sendable {
             return (places[place]?.latest ?? 0, places[place]?.program)
         }
         former?.end("\(call.action.rawValue) came next")
-        queues[place]?.async { self.carryOut(call, arguments, configuration, place, number) }
+        let hooks: NodeConfiguration.Hooks = configuration.hooks
+        if let token = call.token {
+            unanswered.withLock { _ = $0.insert(token) }
+            // The Raft leader waits for the answer, and a program that runs as root or hangs in the kernel cannot be killed.
+            DispatchQueue.global().asyncAfter(deadline: .now() + hooks.promotionTimeLimit.inSeconds + 3) {
+                self.resolve(token: token, end: .ended("it ran for longer than \(DurationValue(hooks.promotionTimeLimit))"), hooks: hooks)
+            }
+        }
+        let added: [String] = [call.action.rawValue, call.role.text(hooks), configuration.cluster.name]
+        queues[place]?.async {
+            let end = self.carryOut(call, arguments + added, self.environment(call, configuration), hooks, place, number)
+            if let token = call.token { self.resolve(token: token, end: end, hooks: hooks) }
+        }
+    }
+
+    /// nil if none is configured.
+    var postInit: PostInitHook? {
+        let configuration: NodeConfiguration = settings.withLock { $0 }
+        guard let postgres = configuration.postgresql, !configuration.hooks.postInit.isEmpty else { return nil }
+        return PostInitHook(parameters: postgres.initialParameters.merging(postgres.localParameters) { _, local in local }) { server in
+            await withCheckedContinuation { continuation in
+                self.queues[.changes]?.async { continuation.resume(returning: self.runPostInit(server: server).failure) }
+            }
+        }
+    }
+
+    private func runPostInit(server: PostInitHook.Server) -> HookProgram.End {
+        var configuration: NodeConfiguration = settings.withLock { $0 }
+        configuration.postgresql?.dataDirectory = server.dataDirectory
+        let call: HookCall = HookCall(.postInit, .primary)
+        let variables: [String] =
+            environment(call, configuration).filter { !$0.hasPrefix("PGHOST=") }
+            + ["PGHOST=\(server.socketDirectory)", "PGUSER=\(configuration.postgresql?.superuser ?? "")"]
+        let number: UInt64 = places.withLock { $0[.changes]?.latest ?? 0 }
+        return carryOut(call, configuration.hooks.postInit + [server.connectionString], variables, configuration.hooks, .changes, number)
+    }
+
+    /// Only a status refuses unless the hook is required, or a typing error would keep the cluster without a primary.
+    private func resolve(token: FencingToken, end: HookProgram.End, hooks: NodeConfiguration.Hooks) {
+        guard unanswered.withLock({ $0.remove(token) }) != nil else { return }
+        if case .exited(let status) = end, status != 0 { return answer(token, "the hook before_promotion refused it (status \(status))") }
+        answer(token, hooks.isBeforePromotionRequired ? end.failure.map { "the required hook before_promotion failed: \($0)" } : nil)
     }
 
     /// The daemon ends, and nobody would hold its programs to their time any more. Limit: they get 3 s, since one may tell of just that.
@@ -65,42 +109,37 @@ final class HookDesk: Sendable {
 
     private func endAll() {
         let programs = places.withLock { places in
-            for place in places.keys { places[place]?.latest += 1 }
+            for place in queues.keys { places[place, default: Occupation()].latest += 1 }
             return places.values.compactMap(\.program)
         }
         for program in programs { program.end("the daemon stops") }
     }
 
-    private func isLatest(_ number: UInt64, _ place: Place) -> Bool { places.withLock { $0[place]?.latest == number } }
+    private func isLatest(_ number: UInt64, _ place: Place) -> Bool { places.withLock { $0[place]?.latest ?? 0 == number } }
 
     private func carryOut(
-        _ call: HookCall, _ arguments: [String], _ configuration: NodeConfiguration, _ place: Place, _ number: UInt64
-    ) {
-        let hooks = configuration.hooks
-        let role = call.role.text(hooks)
-        let fields = ["hook": call.action.rawValue, "role": role]
+        _ call: HookCall, _ arguments: [String], _ environment: [String], _ hooks: NodeConfiguration.Hooks, _ place: Place, _ number: UInt64
+    ) -> HookProgram.End {
+        let fields = ["hook": call.action.rawValue, "role": call.role.text(hooks)]
         let limit = call.token == nil ? hooks.timeLimit : hooks.promotionTimeLimit
         guard isLatest(number, place) else {
             log(NodeEvent(.warning, "hook.skipped", "\(call.action.rawValue) does not run: another change came before it began", fields))
-            if let token = call.token { answer(token, nil) }
-            return
+            return .ended("another change came before it began")
         }
         let end: HookProgram.End
         do throws(BastionError) {
-            let program = try HookProgram(
-                arguments + [call.action.rawValue, role, configuration.cluster.name], environment: environment(call, configuration))
-            places.withLock { $0[place]?.program = program }
+            let program = try HookProgram(arguments, environment: environment)
+            places.withLock { $0[place, default: Occupation()].program = program }
             if !isLatest(number, place) { program.end("another change came") }
             log(NodeEvent(.info, "hook.started", "\(call.action.rawValue) runs", fields.merging(["pid": "\(program.pid)"]) { a, _ in a }))
             end = program.wait(within: limit) { self.log(NodeEvent(.info, "hook.output", $0, fields)) }
             places.withLock { $0[place]?.program = nil }
         } catch {
             log(NodeEvent(.error, "hook.failed", error.message, fields.merging(["detail": error.detail ?? ""]) { a, _ in a }))
-            // A program that is not there refuses nothing, or a typing error would keep the cluster without a primary.
-            if let token = call.token { answer(token, nil) }
-            return
+            return .ended("\(error.message): \(error.detail ?? "")")
         }
         tell(call, end, fields)
+        return end
     }
 
     private func tell(_ call: HookCall, _ end: HookProgram.End, _ fields: [String: String]) {
@@ -110,12 +149,6 @@ final class HookDesk: Sendable {
         case .exited(let status): log(NodeEvent(.warning, "hook.failed", "\(name) ended with status \(status)", fields))
         case .signalled(let signal): log(NodeEvent(.warning, "hook.failed", "\(name) was ended by signal \(signal)", fields))
         case .ended(let reason): log(NodeEvent(.warning, "hook.stopped", "\(name) was stopped: \(reason)", fields))
-        }
-        guard let token = call.token else { return }
-        if case .exited(let status) = end, status != 0 {
-            answer(token, "the hook before_promotion refused it (status \(status))")
-        } else {
-            answer(token, nil)
         }
     }
 
@@ -135,10 +168,24 @@ final class HookDesk: Sendable {
         values["PGBASTION_PRIMARY"] = call.primary?.rawValue
         values["PGBASTION_TIMELINE"] = call.timeline.map { "\($0)" }
         values["PGBASTION_OPERATION"] = call.operationID
+        values["PGBASTION_OPERATION_KIND"] = call.operationKind
+        values["PGBASTION_PREVIOUS_PRIMARY"] = call.previousPrimary?.rawValue
         values["PGDATA"] = postgres?.dataDirectory
         values["PGPORT"] = postgres.map { "\($0.port)" }
         values["PGHOST"] = postgres.map { $0.connection.isSocketDirectory ? $0.connection.host : configuration.node.runDirectory }
         return values.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+    }
+}
+
+extension HookProgram.End {
+    /// nil: it succeeded.
+    fileprivate var failure: String? {
+        switch self {
+        case .exited(0): nil
+        case .exited(let status): "it ended with status \(status)"
+        case .signalled(let signal): "it was ended by signal \(signal)"
+        case .ended(let reason): reason
+        }
     }
 }
 

@@ -41,6 +41,7 @@ struct NodeStart: Sendable {
         bootstrapRefusal = policy.refusal
         if bootstrapRefusal == nil {
             try await FoundingCheck.requireSupported(configuration)
+            try await ParameterCheck.requireValid(configuration: configuration)
             let check: BootstrapCheck = BootstrapCheck(configuration: configuration)
             if let member = try await check.runningMember(at: knownAddresses, ignoresStrangers: policy.lastAction == .forced) {
                 bootstrapRefusal = member.description

@@ -18,6 +18,13 @@ extension NodeConfiguration {
         package var clone = Clone()
         package var bootstrap = Bootstrap()
         package var permanentSlots: [PermanentSlot] = []
+        /// Empty: all addresses, or only `node.address` if that is a loopback address.
+        package var listenAddresses: [String] = []
+        package var initdbOptions: [String] = []
+        /// The managed settings of a cluster that this node creates.
+        package var initialParameters: [String: String] = [:]
+        /// They override the managed settings on this node.
+        package var localParameters: [String: String] = [:]
 
         /// Why the port is what it is (K14); logged at start.
         package enum PortOrigin: String, Sendable, Hashable {
@@ -87,6 +94,10 @@ extension ConfigurationKey {
         Self(
             "postgresql.port", \.postgresql, \.port, .port, "port of the server",
             standard: "the one in postgresql.connect_dsn, else 5432, or 5434 when a proxy port is 5432", follows: "postgresql.connect_dsn"),
+        Self(
+            "postgresql.listen_addresses", \.postgresql, \.listenAddresses, .listenAddresses,
+            "where the server listens; must include node.address", standard: "all, or node.address if that is a loopback address",
+            example: "[\"*\"]"),
         Self("postgresql.superuser", \.postgresql, \.superuser, .role, "role for control", .cluster),
         Self("postgresql.replication_user", \.postgresql, \.replicationUser, .role, "role for replication", .cluster),
         Self("postgresql.health_interval", \.postgresql, \.healthInterval, .duration(checkTimes), "time between SQL checks", .reload),
@@ -98,6 +109,18 @@ extension ConfigurationKey {
             .list(of: "a slot: NAME, or NAME:DATABASE:PLUGIN for a logical one") { PermanentSlot($0) },
             "replication slots that every new primary gets when it lacks them, and that nobody removes", [.reload, .cluster],
             example: "[archive, orders:shop:pgoutput]"),
+        Self(
+            "postgresql.initdb", \.postgresql, \.initdbOptions, .initdbOptions,
+            "options for a new cluster, added to --data-checksums --encoding=UTF8 --locale=C.UTF-8", standard: "none",
+            example: "[--locale=de_DE.UTF-8]"),
+        Self(
+            "postgresql.parameters", \.postgresql, \.initialParameters, .settings(isLocal: false),
+            "cluster-wide settings, read once when this node creates the cluster; change them later with pgconfig set", standard: "none",
+            example: "{max_connections: 200, shared_buffers: 2GB}"),
+        Self(
+            "postgresql.local_parameters", \.postgresql, \.localParameters, .settings(isLocal: true),
+            "settings of this node's server, which override the cluster-wide ones", .reload, standard: "none",
+            example: "{log_directory: /var/log/postgresql}"),
     ]
 
     static let failoverKeys: [ConfigurationKey] = [

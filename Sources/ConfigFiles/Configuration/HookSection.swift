@@ -9,6 +9,9 @@ extension NodeConfiguration {
         package var onReload: [String] = []
         package var onRoleChange: [String] = []
         package var beforePromotion: [String] = []
+        /// Only exit status 0 of `beforePromotion` allows a promotion.
+        package var isBeforePromotionRequired: Bool = false
+        package var postInit: [String] = []
         package var timeLimit = Duration.seconds(30)
         package var promotionTimeLimit = Duration.seconds(5)
         package var primaryName = PrimaryName.primary
@@ -30,6 +33,7 @@ extension NodeConfiguration {
             case .onReload: onReload
             case .onRoleChange: onRoleChange
             case .beforePromotion: beforePromotion
+            case .postInit: postInit
             }
         }
     }
@@ -57,11 +61,19 @@ extension ConfigurationKey {
             example: "[/usr/local/bin/tell-dns, --zone, db.example.org]"),
         program(
             "before_promotion", \.hooks.beforePromotion,
-            "the same before this node is promoted; when it ends with another status than 0 another node is"),
+            "the same before this node is promoted; when it ends with another status than 0 another node is",
+            example: "[/usr/local/bin/fence-old-primary]"),
+        Self(
+            "hooks.before_promotion_required", \.hooks.isBeforePromotionRequired, .flag,
+            "true: a before_promotion that times out, is killed or cannot be started forbids the promotion as well", .reload),
+        Self(
+            "hooks.post_init", \.hooks.postInit, .list(of: "a text") { $0 },
+            "program and arguments, run after initdb with a connection string added; the new cluster starts only if it succeeds",
+            standard: "none"),
         Self("hooks.time_limit", \.hooks.timeLimit, .duration(limits), "a program that runs longer is ended", .reload),
         Self(
-            "hooks.promotion_time_limit", \.hooks.promotionTimeLimit, .duration(.seconds(1) ... .seconds(60)),
-            "the promotion goes on when before_promotion has not answered by then; less than failover.promote_timeout", .reload),
+            "hooks.promotion_time_limit", \.hooks.promotionTimeLimit, .duration(.seconds(1) ... .seconds(600)),
+            "before_promotion is ended after this time, which does not count toward failover.promote_timeout", .reload),
         Self(
             "hooks.primary_name", \.hooks.primaryName, .choice,
             "what ROLE says of a primary; master for scripts written for Patroni before 4", .reload),

@@ -15,6 +15,8 @@ package enum ValueForm: Sendable, Hashable {
     case pattern(String)
     /// A way to fill a data directory: its name, or a mapping (`MethodReader`).
     case method
+    /// Names of PostgreSQL settings, each with one value.
+    case settings
 
     static let path = ValueForm.pattern("^/")
     static let port = ValueForm.integer(1...65535)

@@ -140,7 +140,10 @@ extension ConfigurationReader {
         if let postgresql = configuration.postgresql {
             let isFromDSN = postgresql.portOrigin == .connectDSN
             let key = isFromDSN ? "postgresql.connect_dsn" : "postgresql.port"
-            listeners.append(Listener(key: key, port: postgresql.port))
+            // A name or "*" may stand for any address.
+            let addresses: [IPAddress] = postgresql.listenAddresses.compactMap { IPAddress($0) }
+            let areKnown: Bool = addresses.count == postgresql.listenAddresses.count
+            listeners.append(Listener(key: key, port: postgresql.port, addresses: areKnown ? addresses : []))
         }
         for (index, second) in listeners.enumerated() {
             for first in listeners[..<index] where first.overlaps(second) {
@@ -159,6 +162,15 @@ extension ConfigurationReader {
         if let own = IPAddress(configuration.node.address.text), !raft.isEmpty, !raft.contains(where: { $0 == own || $0.isWildcard }) {
             collector.warning(
                 about: "raft.bind_address", "members look for this node at \(own), which raft.bind_address does not name",
+                hint: "add it, unless something forwards it")
+        }
+        let server: [IPAddress?] = (configuration.postgresql?.listenAddresses ?? []).map { $0 == "localhost" ? IPAddress("::1") : IPAddress($0) }
+        if let own = IPAddress(configuration.node.address.text), !own.isLoopback, !server.isEmpty,
+            !server.contains(where: { $0 == nil || $0 == own || $0?.isWildcard == true })
+        {
+            collector.warning(
+                about: "postgresql.listen_addresses",
+                "replicas and proxies look for PostgreSQL at \(own), which postgresql.listen_addresses does not name",
                 hint: "add it, unless something forwards it")
         }
         let proxy = configuration.proxy.bindAddresses
@@ -237,13 +249,10 @@ extension ConfigurationReader {
                 about: "hooks.\(key)", "hooks.\(key) must begin with the absolute path of a program",
                 hint: "no shell reads it: write [/path/to/program, --option, value]")
         }
-        guard !configuration.hooks.beforePromotion.isEmpty else { return }
-        let (limit, promotion) = (configuration.hooks.promotionTimeLimit, configuration.failover.promoteTimeout)
-        guard limit >= promotion else { return }
+        guard configuration.hooks.isBeforePromotionRequired, configuration.hooks.beforePromotion.isEmpty else { return }
         collector.error(
-            about: collector.isWritten("hooks.promotion_time_limit") ? "hooks.promotion_time_limit" : "hooks.before_promotion",
-            "hooks.promotion_time_limit (\(TypedQuantity.text(limit))) is not below failover.promote_timeout (\(TypedQuantity.text(promotion)))",
-            hint: "a promotion that waits longer is given up")
+            about: "hooks.before_promotion_required", "hooks.before_promotion_required needs \"hooks.before_promotion\"",
+            hint: "name the program, or remove the key")
     }
 
     /// D8: a device that is fed under a lease must be quicker than that. The cluster may have another lease than the file: then the guard

@@ -20,6 +20,8 @@ package struct AgentContext: Sendable {
     package var promotion = PromotionPermission.granted
     /// Slots that the configuration asks for.
     package var permanentSlots: [PermanentSlot] = []
+    /// They override the managed settings on this node.
+    package var localParameters: [String: String] = [:]
     /// The Raft leader abandons a promotion that takes longer.
     package var promoteTimeout: Duration = .seconds(10)
     package init(

@@ -162,10 +162,14 @@ struct AgentMemory: Sendable {
         if case .failed(let error) = outcome {
             watch.note(error)
             if case .stopReceiver = action { pledgeFailures.record(error, ballot: stoppingBallot, now: now) }
-            if changesData(action) { restoreError = progress.kind == "restore" ? error.description : nil }
+            // initdb's options or `hooks.post_init`: another attempt is unlikely to end differently.
+            let isRejected: Bool = action == .initialize && error.code == .invalidConfiguration
+            if changesData(action) { restoreError = progress.kind == "restore" || isRejected ? error.description : nil }
             if case .inspectStopped = action, error.code == .corrupt { watch.cannotRead(error, now) }
             if AgentMemory.delaysOthers(action) {
-                retryAt = now.advanced(by: action == .initialize ? restores.pause(after: progress) : .milliseconds(500))
+                let pause: Duration =
+                    isRejected ? restores.nextPause() : action == .initialize ? restores.pause(after: progress) : .milliseconds(500)
+                retryAt = now.advanced(by: pause)
             }
             if case .recover(let request) = action {
                 // Recovery in place resumes cheaply; a method fetches the whole backup again.

@@ -174,7 +174,10 @@ struct RestorePause: Sendable {
     private var failures = 0
 
     mutating func pause(after job: JobProgress) -> Duration {
-        guard job.kind == "restore" else { return .milliseconds(500) }
+        job.kind == "restore" ? nextPause() : .milliseconds(500)
+    }
+
+    mutating func nextPause() -> Duration {
         failures += 1
         return .seconds(min(3600, 10 << min(failures - 1, 10)))
     }

@@ -23,7 +23,7 @@ extension NodeAgent {
 
     /// The archive may have what the primary has not.
     func restoresWAL(_ c: AgentContext) -> Bool {
-        c.state.postgresParameters?.values["restore_command"].map { !$0.isEmpty } ?? (c.facts?.restoresWAL == true)
+        parameters(c)["restore_command"].map { !$0.isEmpty } ?? (c.facts?.restoresWAL == true)
     }
 
     /// `pg_rewind` reads the source's timeline from its control file, which shows the old one until the first checkpoint after the

@@ -18,7 +18,7 @@ extension NodeAgent {
     /// value, the primary starts with what it runs with now. (Lowered it is on the primary first: a standby never starts with
     /// less than what its WAL was written under.)
     func parameters(_ c: AgentContext) -> [String: String] {
-        var values = c.state.postgresParameters?.values ?? [:]
+        var values = (c.state.postgresParameters?.values ?? [:]).merging(c.localParameters) { _, local in local }
         guard c.isAppointed else { return values }
         for name in PostgresParameterRules.replicaMinimum.sorted() {
             guard let wanted = values[name].flatMap({ PostgresParameterRules.number($0, of: name) }) else { continue }

@@ -176,6 +176,7 @@ package struct NodeAgent: Sendable {
         r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
         r.upstreamEnd = c.state.isStandby ? memory.upstreamEnd : nil
         r.acknowledgesWhenServing = true
+        r.awaitsPromotionHook = c.isAppointed && c.state.primary?.phase == .assigned && c.promotion == .awaited ? true : nil
         r.slotCopies = memory.slots.copies
         r.slotsUnder = memory.slots.lookedUnder
         return r

@@ -18,7 +18,7 @@ enum RecoveryRule {
             guard awaitsPrimary, isFirst, facts.dataDirectory != .present, facts.hasBootstrapMethod == true else { return nil }
         }
         return RecoveryRequest(
-            restoreCommand: c.state.postgresParameters?.values["restore_command"], systemIdentifier: c.state.systemIdentifier,
-            allowsTarget: isNew || awaitsPrimary)
+            restoreCommand: c.localParameters["restore_command"] ?? c.state.postgresParameters?.values["restore_command"],
+            systemIdentifier: c.state.systemIdentifier, allowsTarget: isNew || awaitsPrimary)
     }
 }

@@ -235,6 +235,10 @@ extension FailoverPolicy {
             memory.progressLSN = replayed
         }
         if report.isStoppingOrRecovering { noteProgress(of: "recovery on \"\(primary.node)\"", c) }
+        if report.awaitsPromotionHook == true {
+            memory.progressAt = c.now
+            memory.explanation = "waiting for the hook before_promotion on \"\(primary.node)\""
+        }
         let starting = report.facts?.server == nil
         let limit = starting ? settings.primaryStartTimeout : settings.promoteTimeout
         if let at = memory.progressAt, c.now.since(at) >= limit {

@@ -49,6 +49,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var heard: UInt64?
     /// SE8: appointed, its server confirms no commit before it serves, whoever streams from it. nil from a member that does not keep to that.
     package var acknowledgesWhenServing: Bool?
+    /// Appointed, and `hooks.before_promotion` has not answered yet; the node itself limits that time. nil otherwise.
+    package var awaitsPromotionHook: Bool?
     /// Why the node refuses to become the primary, beginning with the rule; nil: it does not.
     package var unfitToLead: String?
     /// AG26: how the logical slots of the primary stand on this replica; nil: nobody has looked yet, or it is no replica.

@@ -29,6 +29,10 @@ package struct PolicySettings: Sendable, Hashable {
     package var asksBeforePromotion = false
     /// `postgresql.permanent_slots`.
     package var permanentSlots: [PermanentSlot] = []
+    /// `postgresql.parameters`: the managed settings of a cluster that this node creates.
+    package var initialParameters: [String: String] = [:]
+    /// `postgresql.local_parameters`.
+    package var localParameters: [String: String] = [:]
 
     // Limits that are not configurable.
     /// DE3: for how long every witness must say that the server hangs.

@@ -148,7 +148,7 @@ extension ClusterState {
                 TimelineRecord(
                     token: a.token, timeline: a.timeline, parent: a.parent, node: a.node, reason: reason,
                     at: entry.wallTime))
-            timelines.keepNewest(Caps.timelines)
+            trimTimelines()
         }
         if let certificate = a.certificate {
             certificates.append(certificate)
@@ -162,6 +162,15 @@ extension ClusterState {
             complete(.fence, of: running.id, at: entry.wallTime)
             directive(.promote, for: running, at: entry, term, target: a.node, token: a.token)
         }
+    }
+
+    /// A hook may refuse promotion after promotion, and each takes a timeline. The lineage needs those that served (AG18).
+    private mutating func trimTimelines() {
+        if timelines.count > Caps.timelines, featureLevel >= FeatureLevel.keptTimelines {
+            let served: [Int] = timelines.indices.filter { timelines[$0].forkLSN != nil }.suffix(Caps.timelines / 2)
+            if let oldest = timelines.indices.first(where: { !served.contains($0) }) { timelines.remove(at: oldest) }
+        }
+        timelines.keepNewest(Caps.timelines)
     }
 
     private func checkAssignment(_ a: Assignment) throws(Rejection) {

@@ -17,6 +17,12 @@ extension PostgresParametersView {
 }
 
 extension ClusterState {
+    /// Why the state cannot hold this setting at its feature level, even with an override; nil: it can.
+    package func refusal(ofSetting name: String) -> String? {
+        guard featureLevel >= FeatureLevel.settingScopes else { return SpellingRule.refusal(name: name, knowsPlans: knowsPlans) }
+        return PostgresParameterRules.isManageable(name: name) ? nil : PostgresParameterRules.refusal(of: name)
+    }
+
     mutating func patchPostgresParameters(
         _ expected: UInt64?, set: [String: String], unset: [String], by actor: String, at time: Int64
     ) throws(Rejection) {
@@ -24,11 +30,8 @@ extension ClusterState {
         guard expected == nil || expected == present?.version ?? 0 else {
             throw Rejection("pgconfig.version", "the settings have version \(present?.version ?? 0), not \(expected ?? 0)")
         }
-        // RA20: every member must come to the same result.
-        let allowed = knowsPlans ? PostgresParameterRules.archiving : []
-        for name in set.keys.sorted() + unset.sorted() where !allowed.contains(name) {
-            let refusal = knowsPlans ? PostgresParameterRules.refusal(of: name) : PostgresParameterRules.firstRefusal(of: name)
-            if let refusal { throw Rejection("pgconfig.allowed", refusal) }
+        for name in set.keys.sorted() + unset.sorted() {
+            if let refusal = refusal(ofSetting: name) { throw Rejection("pgconfig.allowed", refusal) }
         }
         var values = present?.values ?? [:]
         for name in unset { values[name] = nil }

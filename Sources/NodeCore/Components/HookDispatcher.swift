@@ -42,7 +42,10 @@ struct HookDispatcher: Sendable {
         var call = call
         call.timeline = context.facts?.server?.timeline ?? context.state.primary?.timeline
         call.primary = context.state.primary.flatMap { $0.phase == .ended ? nil : $0.node }
-        call.operationID = context.state.operation?.id ?? context.state.finished.last?.id
+        let operation: OperationRecord? = context.state.operation ?? context.state.finished.last
+        call.operationID = operation?.id
+        call.operationKind = operation?.kind.rawValue
+        call.previousPrimary = operation?.from
         return call
     }
 }

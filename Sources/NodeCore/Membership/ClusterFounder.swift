@@ -22,6 +22,7 @@ enum ClusterFounder {
         if let wanted = settings.standbyUpstream, mayFollow(state: state), state.standby?.upstream != wanted {
             return Step(command: .followCluster(wanted), rules: ["D1"])
         }
+        if let command = initialParameters(state: state, settings: settings) { return Step(command: command) }
         let own: NodeRecord? = state.nodes[identity.name]
         let isCurrent: Bool =
             own?.memberID == identity.memberID && own?.host == identity.host
@@ -31,6 +32,14 @@ enum ClusterFounder {
             name: identity.name, memberID: identity.memberID, host: identity.host, raftPort: identity.raftPort,
             postgresPort: identity.postgresPort, kind: identity.kind, tags: identity.tags)
         return Step(command: .registerNode(record), isUpdate: own != nil)
+    }
+
+    /// Committed before the first node is registered, so that its server has them from its first start.
+    private static func initialParameters(state: ClusterState, settings: PolicySettings) -> ClusterCommand? {
+        guard state.nodes.isEmpty, state.postgresParameters == nil, !settings.initialParameters.isEmpty,
+            settings.initialParameters.keys.allSatisfy({ state.refusal(ofSetting: $0) == nil })
+        else { return nil }
+        return .patchPostgresParameters(expectedVersion: 0, set: settings.initialParameters, unset: [])
     }
 
     /// The configuration file only proposes: a cluster that has or had a primary of its own follows no other.

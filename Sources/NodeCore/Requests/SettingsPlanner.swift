@@ -9,8 +9,11 @@ struct SettingsPlanner: RequestPlanner {
     func patchParameters(version: UInt64?, set: [String: String], unset: [String], review: inout ChangeReview) -> RequestDecision {
         let present = state.postgresParameters?.values ?? [:]
         let young = PostgresParameterRules.archiving.union([PostgresParameterRules.walLevel])
-        if !state.knowsPlans, let name = young.filter({ set[$0] != nil || unset.contains($0) }).min() {
-            return .refuse(UpgradeReadiness.olderMember("pgconfig.allowed", "does not manage \"\(name)\""))
+        let names: [String] = set.keys.sorted() + unset.sorted()
+        if let name = names.first(where: { PostgresParameterRules.isManageable(name: $0) && state.refusal(ofSetting: $0) != nil }) {
+            let level: BastionError? =
+                young.contains(name) ? nil : UpgradeReadiness.refusal(requiring: FeatureLevel.settingScopes, committed: state.featureLevel)
+            return .refuse(level ?? UpgradeReadiness.olderMember("pgconfig.allowed", "does not manage \"\(name)\""))
         }
         let changes = set.contains { present[$0.key] != $0.value } || unset.contains { present[$0] != nil }
         guard changes else {

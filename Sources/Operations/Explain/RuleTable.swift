@@ -56,6 +56,6 @@ package enum RuleTable {
         members.upgraded every member's program can read the change
         slot.inactive nobody streams from the slot
         slot.unused no member of the cluster needs the slot
-        pgconfig.allowed the setting runs no program and does not belong to pgbastion
+        pgconfig.allowed the setting runs no program, and belongs neither to one node nor to pgbastion
         """
 }

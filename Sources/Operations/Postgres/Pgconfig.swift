@@ -30,8 +30,8 @@ package enum PgconfigSetOperation: CatalogueOperation {
         discussion: """
             The values are checked by PostgreSQL before anything is changed, then replicated, written by every node and reloaded. \
             What needs a restart is listed; settings that must not be smaller on a replica are raised on the replicas first. \
-            `archive_command`, `archive_library` and `restore_command` run programs on every node: they need \
-            `--override pgconfig.allowed`.
+            Settings that run programs or load code, such as `archive_command` and `shared_preload_libraries`, need \
+            `--override pgconfig.allowed`. Every node must have the libraries.
             """,
         parameters: [
             ParameterDefinition(
@@ -159,6 +159,7 @@ package struct PgconfigChange: Sendable {
         guard !set.isEmpty else { return }
         let first = view.primary?.name
         let nodes = view.nodes.filter { $0.kind == .data }.map(\.name).sorted { a, b in (a == first ? 0 : 1, a) < (b == first ? 0 : 1, b) }
+        if !PostgresParameterRules.libraryLists.isDisjoint(with: set.keys) { return try await checkValues(onAll: nodes, context) }
         var last = BastionError(.unavailable, "no node with PostgreSQL answers", detail: "The values could not be checked.")
         for node in nodes {
             do throws(BastionError) {
@@ -173,6 +174,21 @@ package struct PgconfigChange: Sendable {
             }
         }
         throw last
+    }
+
+    /// A library that one node lacks would keep its server from starting.
+    private func checkValues(onAll nodes: [NodeName], _ context: OperationContext) async throws(BastionError) {
+        let request: NodeRequest = .inspect(.checkSettings(set))
+        for (node, answer) in await context.askAll(nodes, request, limit: .seconds(30)) {
+            switch answer {
+            case .success(.inspected(.problems(let problems))): try refuse(problems.mapValues { "on \(node): \($0)" })
+            case .success: throw NodeReply.mismatch(request)
+            case .failure(let error):
+                throw BastionError(
+                    .unavailable, "could not check the libraries on \"\(node)\"", detail: "\(error.message). Nothing was changed.",
+                    hint: "start that node, or remove it from the cluster")
+            }
+        }
     }
 
     private func refuse(_ problems: [String: String]) throws(BastionError) {

@@ -29,7 +29,13 @@ actor DataInitializer: ServerComponent {
             return .recovered(try await restore.intoDataDirectory(reporter: reporter))
         }
         guard let staged = try StagedDirectory(input) else { return .done }
-        try await makeNew(staged.path, walDirectory: staged.walDirectory)
+        do {
+            try await makeNew(staged.path, walDirectory: staged.walDirectory)
+        } catch {
+            try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+            try staged.delete()
+            throw error
+        }
         try staged.putInPlace()
         return .done
     }
@@ -50,8 +56,14 @@ actor DataInitializer: ServerComponent {
             [
                 "-D", temporary, "-U", input.superuser, "--data-checksums", "--auth-local=peer",
                 "--auth-host=scram-sha-256", "--encoding=UTF8", "--locale=\(input.locale)",
-            ] + (walDirectory.map { ["--waldir=" + $0] } ?? []), within: .seconds(300))
-        guard result.succeeded else { throw result.error("could not initialise \"\(input.dataDirectory)\"") }
+            ] + input.initdbOptions + (walDirectory.map { ["--waldir=" + $0] } ?? []), within: .seconds(300))
+        guard result.succeeded else {
+            var error: BastionError = result.error("could not initialise \"\(input.dataDirectory)\"")
+            guard !input.initdbOptions.isEmpty else { throw error }
+            (error.code, error.hint) = (.invalidConfiguration, "check postgresql.initdb, then restart the daemon")
+            throw error
+        }
+        try await input.postInit?.run(on: temporary, input: input)
         let major = DataDirectory.version(temporary)?.major ?? 0
         let layout = ConfigurationLayout(input, major: major, copy: temporary)
         try await configuration.createSettingsFile()

@@ -7,34 +7,38 @@ actor ParameterReader: ServerComponent {
 
     init(server: LocalServer) { self.server = server }
 
-    /// PostgreSQL's own check of each value, without touching the running server: `postgres -C` parses its settings and ends.
+    /// PostgreSQL's own check of each value, without changing the running server.
     ///
-    /// - Returns: Name -> PostgreSQL's words.
+    /// - Returns: Name -> what is wrong.
     func problems(of values: [String: String]) async throws(BastionError) -> [String: String] {
-        var problems: [String: String] = [:]
-        let layout = try layout()
-        for (name, value) in values.sorted(by: { $0.key < $1.key }) {
-            if let problem = PostgresParameterRules.problem(with: value, of: name) {
-                problems[name] = problem
-                continue
-            }
-            // Any text is a command, and it may have something to hide from who lists processes.
-            let given = PostgresParameterRules.archiving.contains(name) ? [] : ["-c", "\(name)=\(value)"]
-            let result = try await programs.run(
-                "postgres",
-                ["-C", name, "-D", input.dataDirectory, "-c", "config_file=\(layout.configFile)"] + given
-                    + ["-c", "log_min_messages=warning", "-c", "lc_messages=C"], within: .seconds(20))
-            if !result.succeeded { problems[name] = ParameterReader.reason(result) }
-        }
-        return problems
+        var check: SettingCheck = SettingCheck(binDirectory: input.binDirectory)
+        (check.dataDirectory, check.configFile) = (input.dataDirectory, try layout().configFile)
+        let problems: [String: String] = try await check.problems(of: values)
+        guard DataDirectory.acceptsConnections(input.dataDirectory) else { return problems }
+        return problems.merging(try await extensionProblems(of: values.filter { $0.key.contains(".") })) { first, _ in first }
     }
 
-    private static func reason(_ result: ProgramResult) -> String {
-        let line = result.lines.first { $0.contains("FATAL:") || $0.contains("ERROR:") } ?? result.lines.last ?? result.status
-        for word in ["FATAL: ", "ERROR: "] {
-            if let found = line.firstRange(of: word) { return String(line[found.upperBound...].drop { $0 == " " }) }
+    /// By `pg_settings`. Nothing is known of an extension that is not loaded.
+    private func extensionProblems(of values: [String: String]) async throws(BastionError) -> [String: String] {
+        var problems: [String: String] = [:]
+        for (name, value) in values {
+            let literal: String = ServerWorker.literal(name)
+            let table: SQLTable = try await query(
+                """
+                SELECT s.context, s.vartype, s.unit, s.min_val, s.max_val, array_to_string(s.enumvals, chr(10)),
+                  current_setting(\(literal), true) IS NULL
+                    AND EXISTS (SELECT FROM pg_settings WHERE starts_with(lower(name), split_part(\(literal), '.', 1) || '.'))
+                FROM (SELECT) one LEFT JOIN pg_settings s ON lower(s.name) = \(literal)
+                """, "read the definition of setting \"\(name)\"")
+            guard let row = table.rows.first, row.count == 7 else { continue }
+            if row[6] == "t" { problems[name] = "unrecognized configuration parameter \"\(name)\"" }
+            guard let context = row[0], let type = row[1] else { continue }
+            var definition: SettingDefinition = SettingDefinition(context: context, type: type)
+            (definition.unit, definition.minimum, definition.maximum) = (row[2], row[3], row[4])
+            definition.choices = (row[5] ?? "").split(separator: "\n").map(String.init)
+            problems[name] = definition.problem(with: value)
         }
-        return line
+        return problems
     }
 
     /// The running values, in the order of the names; unknown names are left out.
@@ -64,8 +68,12 @@ actor ParameterReader: ServerComponent {
         try adopted?.makeDirectories()
         let layout = try layout()
         let own = OperatorSettings.commandLineValues(layout: layout, input: input)
+        var settings: [String: String] = AdoptedConfiguration.settings(adopted, own: own)
+        if let sockets = SettingsFile.value(of: SettingsFile.socketsSetting, in: try DurableFiles.read(input.settingsFile) ?? "") {
+            settings["unix_socket_directories"] = sockets
+        }
         var command = PostmasterCommand(
-            input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(adopted, own: own),
+            input: input, layout: layout, control: control, adopted: settings,
             hasLogicalSlots: try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true })
         let variables = ServerEnvironment.inherited().merging(try ServerEnvironment.read(input, major: try version().major)) { $1 }
         for (name, value) in variables.sorted(by: { $0.key < $1.key }) {

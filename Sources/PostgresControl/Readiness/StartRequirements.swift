@@ -37,13 +37,10 @@ struct StartRequirements {
     }
 
     private func libraries(of setting: String) -> [String] {
-        let directories: [String] = (nextValues["dynamic_library_path"] ?? "$libdir").split(separator: ":").map(String.init)
-        let names: [String] = (nextValues[setting] ?? "").split(separator: ",").map { String($0.filter { $0 != "\"" }).trimmedLine }
-        return names.filter { (name: String) -> Bool in
-            let places: [String] = name.contains("/") ? [name] : directories.map { "\($0)/\(name)" } + [name]
-            let paths: [String] = places.map { absolute(path: $0.replacing("$libdir", with: libraryDirectory)) }
-            return !name.isEmpty && !paths.contains { access($0, R_OK) == 0 || access($0 + ".so", R_OK) == 0 }
-        }.map { "library \"\($0)\" of \(setting) is not installed" }
+        LibrarySearch(
+            libraryDirectory: libraryDirectory, searchPath: nextValues["dynamic_library_path"] ?? "$libdir",
+            dataDirectory: input.dataDirectory
+        ).missing(list: nextValues[setting] ?? "", setting: setting)
     }
 
     private var certificates: [String] {

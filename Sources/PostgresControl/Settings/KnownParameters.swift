@@ -13,7 +13,7 @@ final class KnownParameters: Sendable {
     ) async -> [String: String] {
         var usable = parameters
         for (name, value) in parameters where !name.contains(".") && !PostgresParameterRules.commandLine.contains(name) {
-            let setting = checksValues && !PostgresParameterRules.archiving.contains(name) ? ["-c", "\(name)=\(value)"] : []
+            let setting = checksValues && !PostgresParameterRules.isCommand(name: name) ? ["-c", "\(name)=\(value)"] : []
             let question = "\(major) \(name) \(setting)"
             let isKnown: Bool
             if let known = answers.withLock({ $0[question] }) {

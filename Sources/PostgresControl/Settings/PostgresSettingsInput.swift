@@ -47,6 +47,9 @@ package struct PostgresSettingsInput: Sendable {
     package var certificate: ServerCertificate?
     /// Locale of a new cluster.
     package var locale = "C.UTF-8"
+    /// They follow pgbastion's own options, and override them.
+    package var initdbOptions: [String] = []
+    package var postInit: PostInitHook?
     /// Standard output and error of the server.
     package var logFile: String
     /// Deadline of `facts()`.

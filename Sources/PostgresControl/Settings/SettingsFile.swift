@@ -9,6 +9,8 @@ struct SettingsFile: Sendable {
 
     static let fingerprintSetting = "pgbastion.settings"
     static let restoreSetting = "pgbastion.restore_command"
+    /// The node's own `unix_socket_directories`, which the command line of the next start takes from here.
+    static let socketsSetting = "pgbastion.socket_directories"
     /// A name that no standby has: commits wait as long as it is set.
     static let placeholder = "pgbastion_placeholder"
 
@@ -23,6 +25,7 @@ struct SettingsFile: Sendable {
         all["restart_after_crash"] = "off"
         for (name, value) in version.slotSizeLimit { all[name] = value }
         for (name, value) in managed.parameters where SettingsFile.mayManage(name) { all[name] = value }
+        all[SettingsFile.socketsSetting] = managed.parameters["unix_socket_directories"]
         all.merge(SlotSettings.carrying(managed, version)) { _, own in own }
         all["primary_conninfo"] = managed.upstream.map { ConnectionText.upstream($0, managed, input, version) } ?? ""
         all["primary_slot_name"] = managed.upstream == nil ? "" : managed.slot ?? ""
@@ -91,8 +94,10 @@ enum ConnectionText {
                 ("connect_timeout", "3"), ("keepalives", "1"), ("keepalives_idle", "3"), ("keepalives_interval", "1"),
                 ("keepalives_count", "3"), ("tcp_user_timeout", "3000"),
             ] + security(endpoint, input) + extra
-        return pairs.map { "\($0.0)=\(quoted($0.1))" }.joined(separator: " ")
+        return text(pairs)
     }
+
+    static func text(_ pairs: [(String, String)]) -> String { pairs.map { "\($0.0)=\(quoted($0.1))" }.joined(separator: " ") }
 
     /// AG24: with channel binding a server proves that it knows the password and that nobody stands in between, whatever certificate
     /// it has. Files in the home directory of the user would have a say otherwise, or fail the connection.
