@@ -41,6 +41,8 @@ package enum ClusterRequest: Sendable, Codable, Hashable {
     /// End following another cluster: the most advanced node becomes the first primary, if it lacks at most so much of what the
     /// other cluster is known to have had (nil: nothing).
     case promoteStandby(maxLagBytes: UInt64?)
+    /// Stop the primary and follow this cluster from then on.
+    case demoteToStandby(StandbyUpstream)
     /// Rejected when the window of the series is claimed already.
     case claimBackup(BackupClaim)
     /// Rejected while another run has the lock of the cluster or of the same node.

@@ -13,6 +13,8 @@ package enum FeatureLevel {
     package static let settingScopes: UInt32 = 4
     /// Abandoned promotions do not push the timelines that served out of the state.
     package static let keptTimelines: UInt32 = 4
+    /// A cluster with a primary can become a standby cluster.
+    package static let demotion: UInt32 = 4
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

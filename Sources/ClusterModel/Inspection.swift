@@ -13,6 +13,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case dropSlot(String)
     /// Whether PostgreSQL would accept these values; nothing is changed.
     case checkSettings([String: String])
+    /// Whether this node's data could follow that server. The answer is `problems`, by `UpstreamCheck`.
+    case checkUpstream(StandbyUpstream)
     /// The running values of these settings.
     case settings([String])
     /// What became of the request with this idempotency key.
@@ -35,6 +37,7 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .checkpoint: "postgres.checkpoint"
         case .dropSlot: "slot.drop"
         case .checkSettings: "pgconfig.check"
+        case .checkUpstream: "standby.check_upstream"
         case .settings: "pgconfig.read"
         case .outcome: "request.outcome"
         case .journal: "runbook.journal"

@@ -42,6 +42,8 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     case checkpoint
     /// AG9: reserve timeline numbers, so that the promotion takes exactly `timeline`.
     case reserveTimeline(TimelineID)
+    /// Ask a server of another cluster how far its WAL reaches. A slot that is named is created there if it is missing.
+    case identifyUpstream(PostgresEndpoint, creatingSlot: String?)
     /// A stopped server: control file, end of its WAL (by `pg_waldump`), timeline history (AG18).
     case inspectStopped
     /// pg_basebackup into a new directory, old one to quarantine, rename (AG16). Draws a new data id. `slot` nil: none.
@@ -112,6 +114,7 @@ package enum PostgresOutcome: Sendable, Codable, Hashable {
     case stoppedReceiving(ReceivedPosition)
     case inspected(StoppedServer)
     case recovered(RecoveredPoint)
+    case identified(UpstreamIdentity)
     /// `carrySlots`: how each logical slot of the primary stands here.
     case carried([SlotCopy])
     case failed(BastionError)

@@ -19,6 +19,31 @@ package struct StandbyUpstream: Sendable, Codable, Hashable {
     }
 }
 
+/// What a server of another cluster says of itself on a replication connection.
+package struct UpstreamIdentity: Sendable, Codable, Hashable {
+    package var endpoint: PostgresEndpoint
+    package var systemIdentifier: UInt64?
+    /// The end of its flushed WAL.
+    package var position: WALPosition
+    package var history: [TimelineSwitch] = []
+    package var isInRecovery: Bool = true
+    /// Its `application_name` within its own cluster; nil if pgbastion does not manage it.
+    package var memberName: String?
+
+    package init(endpoint: PostgresEndpoint, systemIdentifier: UInt64?, position: WALPosition) {
+        self.endpoint = endpoint
+        self.systemIdentifier = systemIdentifier
+        self.position = position
+    }
+}
+
+/// The checks of a demotion that need an answer from the other cluster.
+package enum UpstreamCheck: String, Sendable, CaseIterable {
+    case usable = "upstream.usable"
+    case caughtUp = "upstream.caught_up"
+    case notDiverged = "upstream.not_diverged"
+}
+
 /// How a cluster that follows another one stands.
 package struct StandbyView: Sendable, Codable, Hashable {
     package var upstream: StandbyUpstream

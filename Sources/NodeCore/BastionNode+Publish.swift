@@ -74,6 +74,7 @@ extension BastionNode {
         case .plan: UpgradeReadiness.refusalOfPlans(in: state)
         case .tag: UpgradeReadiness.refusalOfTags(in: state)
         case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
+        case .demoteToStandby: UpgradeReadiness.refusal(requiring: FeatureLevel.demotion, committed: state.featureLevel)
         case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
         case .setAccessRules, .enforceAccessRules, .rotateSecrets:
             UpgradeReadiness.refusal(requiring: FeatureLevel.accessRules, committed: state.featureLevel)

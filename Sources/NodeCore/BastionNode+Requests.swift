@@ -64,6 +64,7 @@ extension BastionNode {
         case .acceptPrimary(let node, let dead):
             return PausePlanner(observed: observed, metadata: m).acceptPrimary(node, assumeDead: dead, review: &review)
         case .promoteStandby(let lag): return StandbyPlanner(observed: observed, metadata: m).promote(maxLag: lag, review: &review)
+        case .demoteToStandby(let upstream): return DemotionPlanner(observed: observed, metadata: m).demote(to: upstream, review: &review)
         case .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .appendJournal, .digestMark:
             return RunPlanner(observed: observed, metadata: m).record(request)
         case .reinitialize(let node, let from, let method, let keepOld):

@@ -57,6 +57,7 @@ extension ClusterRequest {
     package var isNewerThanFirstVersion: Bool {
         switch self {
         case .plan, .tag, .finalizeUpgrade, .appendJournal, .setAccessRules, .enforceAccessRules, .rotateSecrets: true
+        case .demoteToStandby: true
         default: false
         }
     }

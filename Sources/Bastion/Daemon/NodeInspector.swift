@@ -26,6 +26,7 @@ struct NodeInspector: Sendable {
             postgres?.poke()
             return .done
         case .checkSettings(let values): return .problems(try await server().problems(of: values))
+        case .checkUpstream(let upstream): return .problems(try await problems(following: upstream))
         case .settings(let names): return .settings(try await server().settings(names))
         case .outcome(let request): return .outcome(await driver.look { $0.outcome(of: request) })
         case .journal(let runID): return .journal(lines: await driver.look { $0.state.journal(ofRun: runID) })
@@ -44,6 +45,27 @@ struct NodeInspector: Sendable {
         guard let source else { throw BastionError(.unavailable, "no member is the primary") }
         let slot: String = await driver.look { $0.identity.name.slotName }
         return try await server().planClone(source: source, slot: slot, keepOldSeconds: keepOldSeconds)
+    }
+
+    private func problems(following upstream: StandbyUpstream) async throws(BastionError) -> [String: String] {
+        let own: (end: WALPosition, history: [TimelineSwitch], isFinal: Bool)
+        if let running = try await server().facts().server, let lsn = running.flushLSN {
+            own = (WALPosition(timeline: running.timeline, lsn: lsn), running.history, false)
+        } else if case .inspected(let stopped) = try await server().perform(.inspectStopped) {
+            own = (stopped.end, stopped.history, true)
+        } else {
+            throw BastionError(.unavailable, "could not find the end of the primary's WAL", hint: "see `pgbastion status`")
+        }
+        guard let endpoint = upstream.endpoint else { throw BastionError(.internal, "the upstream has no endpoint") }
+        let verdict: UpstreamVerdict
+        switch try await server().perform(.identifyUpstream(endpoint, creatingSlot: nil)) {
+        case .identified(let identity):
+            let state: ClusterState = await driver.look { $0.state }
+            verdict = UpstreamVerdict(upstream: identity, end: own.end, history: own.history, isFinal: own.isFinal, state: state)
+        case .failed(let error): verdict = .unusable(error.detail ?? error.message)
+        default: throw BastionError(.internal, "the upstream's answer is of the wrong kind")
+        }
+        return verdict.objection.map { [$0.check.rawValue: $0.reason] } ?? [:]
     }
 
     /// A mark that is just passed is digested beside the core: it is waited for.

@@ -164,7 +164,8 @@ extension ConfigurationReader {
                 about: "raft.bind_address", "members look for this node at \(own), which raft.bind_address does not name",
                 hint: "add it, unless something forwards it")
         }
-        let server: [IPAddress?] = (configuration.postgresql?.listenAddresses ?? []).map { $0 == "localhost" ? IPAddress("::1") : IPAddress($0) }
+        let listened: [String] = configuration.postgresql?.listenAddresses ?? []
+        let server: [IPAddress?] = listened.map { IPAddress($0 == "localhost" ? "::1" : $0) }
         if let own = IPAddress(configuration.node.address.text), !own.isLoopback, !server.isEmpty,
             !server.contains(where: { $0 == nil || $0 == own || $0?.isWildcard == true })
         {

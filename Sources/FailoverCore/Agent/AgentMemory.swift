@@ -79,6 +79,7 @@ struct AgentMemory: Sendable {
     var freeReplayAt: ClockStamp?
     /// The highest end of WAL that the sender of the stream spoke of.
     private(set) var upstreamEnd: LSN?
+    var upstream: UpstreamProbe = UpstreamProbe()
     /// What a clone or rewind left does not fit the present primary.
     var completedJobDiverged = false
     private var startAskedAt: ClockStamp?
@@ -119,6 +120,7 @@ struct AgentMemory: Sendable {
         }
         notStreamingSince = runs && !streams ? notStreamingSince ?? c.now : nil
         watch.observe(c)
+        upstream.observe(c)
         delayed.observe(server: c.server, now: c.now)
         // The facts may be older than a job that is changing the settings.
         let shownNames: String? = job == nil && pledgeJob == nil ? c.server?.synchronousStandbyNames : nil
@@ -159,6 +161,7 @@ struct AgentMemory: Sendable {
         case .pledge: pledgeJob = nil
         case .background: backgroundJob = nil
         }
+        if case .identifyUpstream = action { upstream.record(outcome: outcome) }
         if case .failed(let error) = outcome {
             watch.note(error)
             if case .stopReceiver = action { pledgeFailures.record(error, ballot: stoppingBallot, now: now) }
@@ -211,6 +214,8 @@ struct AgentMemory: Sendable {
             rewindFailed = false
             restoreError = nil
             completedJobDiverged = false
+            // What a demoted cluster's own primary had written is gone with the old data.
+            if case .clone = action { upstreamEnd = nil }
             delayed = DelayedReplica()
             copies = CopyPause()
             watch.dataReplaced(now: now)
@@ -275,6 +280,7 @@ struct AgentMemory: Sendable {
     static func lane(of action: PostgresAction) -> Lane {
         switch action {
         case .stopReceiver: .pledge
+        case .identifyUpstream: .background
         case .checkpoint, .ensureSlots, .finishRejoin, .awaitPromotion, .carrySlots, .advanceSlots, .keepSlots, .moveSlots: .background
         default: .main
         }
@@ -283,7 +289,7 @@ struct AgentMemory: Sendable {
     /// Nothing waits for what concerns consumers of changes only.
     private static func delaysOthers(_ action: PostgresAction) -> Bool {
         switch action {
-        case .carrySlots, .copySlots, .advanceSlots, .keepSlots, .dropCopies: false
+        case .carrySlots, .copySlots, .advanceSlots, .keepSlots, .dropCopies, .identifyUpstream: false
         default: true
         }
     }

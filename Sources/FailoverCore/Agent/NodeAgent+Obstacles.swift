@@ -39,6 +39,9 @@ extension NodeAgent {
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
         if let progress: String = progressText(c) { return progress }
         if c.holdsLease { return delayedCommits(c) }
+        if c.state.hasDiverged(data: c.facts?.dataID) {
+            return "its data has diverged from the followed cluster; replace it with `pgbastion node reinit \(c.me)`"
+        }
         guard let since = memory.watch.since, c.now.since(since) >= FollowWatch.patience, memory.job == nil else { return nil }
         if c.server != nil, memory.delayed.hasPendingWAL(now: c.now) {
             let cause: String = memory.delayed.delay.map { "recovery_min_apply_delay = \($0)" } ?? "a pause or a recovery conflict"

@@ -85,7 +85,7 @@ extension NodeAgent {
     mutating func serve(_ c: AgentContext) -> [AgentStep] {
         guard let primary = c.state.primary else { return [] }
         if let operation = c.state.operation, operation.from == c.me, operation.fromToken == primary.token,
-            operation.kind == .switchover, c.leaderReport != nil, let steps = switchover(operation, c)
+            operation.kind.stopsPrimary, c.leaderReport != nil, let steps = switchover(operation, c)
         {
             return steps
         }
@@ -120,7 +120,7 @@ extension NodeAgent {
         return memory.mayAskForStart(c.now) ? [.startInPlace(primary.token), .watchClosely] : [.watchClosely]
     }
 
-    /// D37: a switchover on the old primary; nil: nothing special in this phase.
+    /// D37: a switchover or demotion on the old primary; nil: nothing special in this phase.
     private mutating func switchover(_ operation: OperationRecord, _ c: AgentContext) -> [AgentStep]? {
         switch operation.phase {
         case .checkpoint:

@@ -249,7 +249,7 @@ extension NodeAgent {
         _ directive: DirectiveRecord, _ c: AgentContext
     ) -> (endpoint: PostgresEndpoint, slot: String?, timeline: TimelineID?)? {
         if let standby = c.state.standby, standby.endedBy == nil {
-            return origin(standby, c).map { ($0.endpoint, $0.slot, nil) }
+            return cloneOrigin(standby, c).map { ($0.endpoint, $0.slot, nil) }
         }
         guard let primary = c.state.primary, primary.phase == .serving, primary.node != c.me else { return nil }
         let source = directive.params["from"].flatMap { NodeName($0) } ?? primary.node

@@ -5,20 +5,24 @@ import ClusterModel
 extension NodeAgent {
     mutating func followUpstream(_ standby: StandbyRecord, _ c: AgentContext) -> [AgentStep] {
         // From the begin of a promotion on nobody receives: positions are compared.
-        let origin = c.state.operation == nil ? origin(standby, c) : nil
+        let origin = c.state.operation == nil && !c.state.hasDiverged(data: c.facts?.dataID) ? origin(standby, c) : nil
+        let copy = c.state.operation == nil ? cloneOrigin(standby, c) : nil
         let isSource = standby.source == c.me
         let replica = isSource || origin == nil ? nil : standby.source.flatMap { streamSource(under: $0, nil, c) }
         var wanted = settings(upstream: replica ?? origin?.endpoint, c)
         wanted.slot = origin?.slot
         if c.guardStatus?.postmasterPID != nil { return keepRunning(wanted, c) }
-        guard c.isStopped, memory.retryAt == nil, c.state.paused == nil || memory.runningDirective != nil else { return [] }
-        guard c.facts?.dataDirectory == .present else { return origin.map { cloneFrom($0, reason: "the data directory is empty") } ?? [] }
+        // As after a switchover, the former primary starts again during a pause too.
+        let wasPrimary: Bool = standby.demotion?.node == c.me && c.facts?.control?.state == .shutDown
+        guard c.isStopped, memory.retryAt == nil, c.state.paused == nil || memory.runningDirective != nil || wasPrimary else { return [] }
+        guard c.facts?.dataDirectory == .present else { return copy.map { cloneFrom($0, reason: "the data directory is empty") } ?? [] }
         if let job = c.facts?.unfinishedJob, !job.hasSuffix("-complete") {
-            return origin.map { cloneFrom($0, reason: "D48: the last \(job) did not finish") } ?? []
+            return copy.map { cloneFrom($0, reason: "D48: the last \(job) did not finish") } ?? []
         }
         guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
         if isForeign(stopped.control.systemIdentifier, c) { return [] }
-        guard stopped.wasStandby || stopped.hasBackupLabel == true else {
+        let isAsDemoted: Bool = standby.demotion?.node == c.me && standby.demotion?.end == stopped.end
+        guard stopped.wasStandby || stopped.hasBackupLabel == true || isAsDemoted else {
             memory.state = "failed"
             memory.failure =
                 "D42: its data ran writable, so they may differ from those of \(standby.upstream.address); "
@@ -30,12 +34,17 @@ extension NodeAgent {
     }
 
     /// Where this node's data come from: the other cluster for the source, the source for the others; nil: not known yet.
-    func origin(_ standby: StandbyRecord, _ c: AgentContext) -> (endpoint: PostgresEndpoint, slot: String?)? {
+    private func origin(_ standby: StandbyRecord, _ c: AgentContext) -> (endpoint: PostgresEndpoint, slot: String?)? {
         guard let source = standby.source else { return nil }
         if source == c.me { return standby.upstream.endpoint.map { ($0, standby.upstream.slot) } }
         // Until it streams nobody knows whether its data are those of the other cluster.
-        guard c.state.systemIdentifier != nil else { return nil }
+        guard c.state.systemIdentifier != nil, !c.state.hasDiverged(data: c.state.nodes[source]?.dataID) else { return nil }
         return c.state.endpoint(of: source).map { ($0, c.me.slotName) }
+    }
+
+    /// The same for a clone. While the source's data has diverged, only the other cluster has usable data.
+    func cloneOrigin(_ standby: StandbyRecord, _ c: AgentContext) -> (endpoint: PostgresEndpoint, slot: String?)? {
+        origin(standby, c) ?? (c.state.isDemoted ? standby.upstream.endpoint.map { ($0, nil) } : nil)
     }
 
     private mutating func cloneFrom(_ origin: (endpoint: PostgresEndpoint, slot: String?), reason: String) -> [AgentStep] {
@@ -51,6 +60,13 @@ extension NodeAgent {
             return [.act(.applySettings(wanted)), .watchClosely]
         }
         if streams, c.facts?.unfinishedJob != nil, memory.backgroundJob == nil { return [.act(.finishRejoin)] }
+        // No clone has created the slot of a demoted cluster.
+        if !streams, c.state.isDemoted, wanted.upstream?.isOutside == true, memory.backgroundJob == nil,
+            let upstream = c.state.standby?.upstream, upstream.slot != nil,
+            let step = memory.upstream.ask(upstream: upstream, creatingSlot: upstream.slot, interval: .seconds(2), now: c.now)
+        {
+            return [step]
+        }
         // AG20: the others stream from here, or from the next source.
         let sender = wanted.upstream.flatMap { $0.isOutside ? nil : $0.node }
         if memory.backgroundJob == nil, let step = slots(c) ?? advanceReplicaSlots(following: sender, c) { return [step] }

@@ -13,7 +13,8 @@ extension NodeAgent {
             return []
         }
         guard c.state.cluster != nil else { return [] }
-        if c.state.isStandby { return adoptFollower(stranger, c) }
+        // After a demotion a writable server has this cluster's own data, and is fenced below.
+        if c.state.isStandby, !c.state.isDemoted { return adoptFollower(stranger, c) }
         if c.state.lastToken == .never { return adoptFirst(stranger, c) }
         if c.state.mayRunUnleased(c.me) { return adoptRestored(stranger, c) }
         guard stranger.mayBeWritable || c.facts?.server?.isInRecovery == false else { return adoptStandby(stranger, c) }

@@ -62,6 +62,7 @@ package struct NodeAgent: Sendable {
         if let steps = reinitialize(c) { return steps }
         if let steps = restart(c) { return steps }
         if let steps = giveUpIfEnded(c) { return steps }
+        if let steps = confirmDemotion(c) { return steps }
         if needsLargerSettings(c) { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
         if c.isAppointed { return c.state.primary?.phase == .assigned ? promote(c) : serve(c) }
         if let primary = c.state.primary, primary.node != c.me {
@@ -175,6 +176,7 @@ package struct NodeAgent: Sendable {
         let unfit: String? = c.record?.tags.nofailover == true ? c.unfitToLead : r.unfitToLead
         r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
         r.upstreamEnd = c.state.isStandby ? memory.upstreamEnd : nil
+        (r.upstream, r.upstreamError) = (memory.upstream.answer, memory.upstream.error)
         r.acknowledgesWhenServing = true
         r.awaitsPromotionHook = c.isAppointed && c.state.primary?.phase == .assigned && c.promotion == .awaited ? true : nil
         r.slotCopies = memory.slots.copies

@@ -8,10 +8,11 @@ extension FailoverPolicy {
             switch operation.kind {
             case .bootstrap: appointBootstrap(operation, c, &d)
             case .standbyPromote where c.state.isStandby: promoteStandby(operation, c, &d)
-            case .standbyPromote, .failover, .switchover: pledge(operation, c, &d)
+            case .standbyPromote, .standbyDemote, .failover, .switchover: pledge(operation, c, &d)
             }
         case .checkpoint: checkpoint(operation, c, &d)
         case .hold: holdSessions(operation, c, &d)
+        case .stop where operation.kind == .standbyDemote: demote(operation, c, &d)
         case .stop: stopAndReceive(operation, c, &d)
         case .undo: undo(operation, c, &d)
         case .promote: watchPromotion(operation, c, &d)
@@ -135,7 +136,7 @@ extension FailoverPolicy {
     func basis(for node: NodeRecord, _ c: PolicyContext) -> AssignmentBasis? {
         guard let last = c.state.primary else {
             if c.state.barrier?.accepted == node.name { return .attested }
-            return c.state.lastToken == .never ? .never : nil
+            return c.state.lastToken == .never ? .never : c.state.isDemoted ? .released : nil
         }
         if last.released != nil { return .released }
         if last.node == node.name, last.memberID == node.memberID, let status = c.fresh(node.name)?.guardStatus,
@@ -247,7 +248,7 @@ extension FailoverPolicy {
     }
 
     /// The text has no numbers, because each new explanation may be recorded. The node's report has them.
-    private mutating func noteProgress(of work: String, _ c: PolicyContext) {
+    mutating func noteProgress(of work: String, _ c: PolicyContext) {
         memory.progressAt = c.now
         memory.explanation = "waiting for \(work), which is making progress"
     }
@@ -287,6 +288,9 @@ extension FailoverPolicy {
         }
         if let error = result {
             return finish(operation, .failed, "the checkpoint failed: \(error); nothing was changed", c, &d)
+        }
+        guard operation.kind != .standbyDemote else {
+            return advance(operation, .stop, "\(operation.from?.rawValue ?? "") shuts down", &d)
         }
         guard let lag = lag(of: operation.to, c), lag <= settings.replicaMaxLagBytes else {
             if memory.timeWithoutProgress(c.now) >= settings.checkpointTimeout {
@@ -387,13 +391,13 @@ extension FailoverPolicy {
         return end - position.lsn
     }
 
-    private func advance(
+    func advance(
         _ operation: OperationRecord, _ to: OperationRecord.Phase, _ detail: String, _ d: inout PolicyDecision
     ) {
         d.propose(.advanceOperation(id: operation.id, from: operation.phase, to: to, detail: detail), ["D37"])
     }
 
-    private func finish(
+    func finish(
         _ operation: OperationRecord, _ result: OperationRecord.Result, _ message: String, _ c: PolicyContext,
         _ d: inout PolicyDecision
     ) {

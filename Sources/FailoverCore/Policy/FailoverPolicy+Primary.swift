@@ -5,8 +5,8 @@ extension FailoverPolicy {
     /// A failure of the primary replaces a switchover that has not promoted anybody yet, instead of waiting for its limits.
     mutating func watchPrimary(during operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         switch (operation.kind, operation.phase) {
-        case (_, .settle), (.switchover, .checkpoint), (.switchover, .hold): watchPrimary(c, &d)
-        case (.switchover, .stop), (.switchover, .undo):
+        case (_, .settle), (.switchover, .checkpoint), (.switchover, .hold), (.standbyDemote, .checkpoint): watchPrimary(c, &d)
+        case (.switchover, .stop), (.switchover, .undo), (.standbyDemote, .stop), (.standbyDemote, .undo):
             guard let primary = c.state.primary, primary.phase == .serving else { return }
             watchLease(primary, c, &d)
         default: break

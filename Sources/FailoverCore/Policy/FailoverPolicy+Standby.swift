@@ -126,7 +126,10 @@ extension FailoverPolicy {
 extension PolicyMemory {
     /// Who is to stream from the followed cluster from now on; nil: it stays as it is.
     func newSource(_ standby: StandbyRecord, _ c: PolicyContext, _ settings: PolicySettings) -> NodeName? {
-        let usable = c.state.dataNodes.filter { $0.standing != .fenced && $0.standing != .refused && c.fresh($0.name) != nil }
+        let usable = c.state.dataNodes.filter { node in
+            guard node.standing != .fenced, node.standing != .refused, let report = c.fresh(node.name) else { return false }
+            return !c.state.hasDiverged(data: report.facts?.dataID)
+        }
         let running = usable.compactMap { node in
             c.fresh(node.name).flatMap { report in
                 report.facts?.server?.isInRecovery == true ? report.position.map { (name: node.name, position: $0) } : nil
@@ -148,7 +151,7 @@ extension PolicyMemory {
         }
         let report = c.fresh(source)
         let isThere = report?.facts?.server?.isInRecovery == true || report?.agentState == "cloning"
-        let isLost = !isThere || c.state.nodes[source]?.standing == .fenced
+        let isLost = !isThere || c.state.nodes[source]?.standing == .fenced || c.state.hasDiverged(data: report?.facts?.dataID)
         if !isLost {
             lostSource = nil
         } else if lostSource?.node != source {

@@ -54,13 +54,14 @@ package struct FailoverPolicy: Sendable {
     private mutating func replaceLostSwitchover(
         _ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision
     ) -> Bool {
-        guard operation.kind == .switchover, operation.phase != .promote, operation.phase != .settle,
+        guard operation.kind.stopsPrimary, operation.phase != .promote, operation.phase != .settle,
             let primary = c.state.primary, primary.phase == .serving, c.state.paused == nil
         else { return false }
         let incarnation = c.fresh(primary.node)?.guardStatus?.incarnation
         let isGuardNew = incarnation != nil && incarnation != primary.guardIncarnation
         guard isGuardNew || c.ledger.hasExpired(primary.token, state: c.state, now: c.now) else { return false }
-        startFailover(c, &d, ["DE2", "LE8"], "the primary \"\(primary.node)\" was lost during the switchover")
+        let name: String = operation.kind == .switchover ? "switchover" : "demotion"
+        startFailover(c, &d, ["DE2", "LE8"], "the primary \"\(primary.node)\" was lost during the \(name)")
         return true
     }
 

@@ -43,6 +43,9 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var fileTags: NodeTagValues?
     /// The highest end of WAL that the sender of this node's stream spoke of.
     package var upstreamEnd: LSN?
+    /// During a demotion: the other cluster's last answer, and why the last question had none.
+    package var upstream: UpstreamIdentity?
+    package var upstreamError: String?
     /// Another one with each report that says something new; nil from a member that does not count them.
     package var number: UInt64?
     /// The last report of the leader that this node has; for the leader alone.

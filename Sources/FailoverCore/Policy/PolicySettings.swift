@@ -61,6 +61,8 @@ package struct PolicySettings: Sendable, Hashable {
     /// D39: fast stop, then the backends are terminated.
     package var stopTimeout: Duration = .seconds(5)
     package var receiveTimeout: Duration = .seconds(2)
+    /// A demotion waits this much longer than `stopTimeout` for the other cluster to confirm the last record.
+    package var upstreamTimeout: Duration = .seconds(5)
     package var settleTimeout: Duration = .seconds(30)
     /// Decision 0009: exactly one data node for this long makes the lease endless.
     package var soleAfter: Duration = .seconds(30)

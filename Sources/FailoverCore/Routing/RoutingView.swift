@@ -40,6 +40,8 @@ package struct RoutingView: Sendable {
         }
         if state.isStandby, let upstream = state.standby?.upstream {
             table.withoutPrimary = .refuse("this cluster follows another one and takes no writes; they belong to \(upstream.address)")
+            // Without an epoch, a proxy that knew the last primary would hold sessions for its successor.
+            if state.isDemoted { table.epoch = state.lastToken }
         }
         guard let primary = state.primary else {
             if state.barrier != nil { table.withoutPrimary = .refuse("the cluster was restored, and no primary serves yet") }

@@ -113,6 +113,9 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     case followCluster(StandbyUpstream)
     /// Who streams from there.
     case setStandbySource(NodeName)
+    /// The primary has released its lease with its WAL ending at `end`, and the cluster follows another one from here on.
+    /// `divergence`: why that cluster lacks some of this WAL; nil if it has all.
+    case demoteCluster(operationID: String, end: WALPosition, divergence: String?)
     case recordBackup(BackupRecord)
     /// Rejected when the window of the series is claimed already.
     case claimBackup(BackupClaim)

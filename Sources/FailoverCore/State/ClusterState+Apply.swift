@@ -154,6 +154,8 @@ extension ClusterState {
         case .revokeToken(let name): try revokeToken(name)
         case .followCluster(let upstream): try followCluster(upstream)
         case .setStandbySource(let node): try setStandbySource(node)
+        case .demoteCluster(let id, let end, let divergence):
+            try demoteCluster(operationID: id, end: end, divergence: divergence, at: entry.wallTime)
         case .recordBackup(let record): recordBackup(record)
         case .claimBackup(let claim): try claimBackup(claim)
         case .acquireLock(let lock): try acquireLock(lock, index: index, at: entry.wallTime)
@@ -248,7 +250,7 @@ extension ClusterState {
             throw Rejection("D60", "the cluster has system identifier \(systemIdentifier ?? 0)")
         }
         systemIdentifier = id
-        if lastToken == .never { lastTimeline = max(lastTimeline, timeline) }
+        if lastToken == .never || isDemoted { lastTimeline = max(lastTimeline, timeline) }
     }
 
     private mutating func setStanding(

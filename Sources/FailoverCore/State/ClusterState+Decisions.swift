@@ -175,6 +175,12 @@ private struct DecisionLine {
             let words = [set.text].filter { !$0.isEmpty } + removed.map { "\($0.rawValue) as its file says" }
             return DecisionLine("node.tagged", "\(node): \(words.joined(separator: ", "))", node: node)
         case .followCluster(let upstream): return DecisionLine("standby.follows", "the cluster follows \(upstream.address)")
+        case .demoteCluster(let id, let end, let divergence):
+            let address: String = before.operation?.demotion?.upstream.address ?? "another one"
+            let loss: String = divergence.map { "it has diverged: \($0)" } ?? "nothing is lost"
+            return DecisionLine(
+                "standby.demoted", "the cluster's WAL ends at \(end.timeline)/\(end.lsn), and it follows \(address); \(loss)",
+                node: before.primary?.node, operation: id)
         case .setStandbySource(let node):
             return DecisionLine("standby.source", "\(node) streams from the followed cluster, the others from \(node)", node: node)
         case .clearBarrier(let node, let mark):

@@ -20,16 +20,16 @@ extension ClusterState {
             // A hold stays: its guard counts it, so whoever is appointed next must wait for its end (LE8, LE12).
             primary?.phase = .ended
             directive(.fence, for: record, at: entry, term, target: record.from)
-        } else if record.kind == .switchover {
+        } else if record.kind == .switchover || (record.kind == .standbyDemote && record.phase == .checkpoint) {
             directive(.checkpoint, for: record, at: entry, term, target: record.from)
         }
     }
 
-    /// Only a switchover before its promotion gives way, and only to a failover.
+    /// Only a switchover before its promotion, or a demotion, gives way, and only to a failover.
     private mutating func replaceable(by record: OperationRecord, at time: Int64) throws(Rejection) {
         guard let running = operation else { return }
         let mayReplace =
-            record.kind == .failover && running.kind == .switchover && running.phase != .promote
+            record.kind == .failover && running.kind.stopsPrimary && running.phase != .promote
             && running.phase != .settle
         guard mayReplace || running.phase == .settle else {
             throw Rejection("no_operation_in_progress", "operation \(running.id) is in progress")
@@ -44,7 +44,10 @@ extension ClusterState {
         guard let running = operation, running.id == id, running.phase == from else {
             throw Rejection("D37", "the operation is not in phase \(from.rawValue)")
         }
-        guard OperationRecord.transitions[from]?.contains(to) == true, to != .promote, to != .settle else {
+        // A demotion holds no sessions, because no primary follows.
+        let skipsHold: Bool = running.kind == .standbyDemote && from == .checkpoint && to == .stop
+        if skipsHold { complete(.checkpoint, of: id, at: entry.wallTime) }
+        guard OperationRecord.transitions[from]?.contains(to) == true || skipsHold, to != .promote, to != .settle else {
             throw Rejection("D37", "\(from.rawValue) does not lead to \(to.rawValue)")
         }
         enter(to, detail: detail, at: entry.wallTime)
@@ -178,7 +181,7 @@ extension ClusterState {
         guard let running = operation, running.id == a.operationID, running.ballot == a.token else {
             throw Rejection("D36", "no operation with this ballot")
         }
-        guard OperationRecord.transitions[running.phase]?.contains(.promote) == true else {
+        guard OperationRecord.transitions[running.phase]?.contains(.promote) == true, running.kind != .standbyDemote else {
             throw Rejection("D37", "phase \(running.phase.rawValue) does not lead to a promotion")
         }
         guard let record = nodes[a.node], record.memberID == a.memberID, record.kind == .data else {
@@ -201,7 +204,7 @@ extension ClusterState {
         switch a.basis {
         case .never: guard lastToken == .never else { throw Rejection("LE8", "a token was assigned before") }
         case .released:
-            guard primary?.released != nil else { throw Rejection("LE8", "token \(lastToken) is not released") }
+            guard primary?.released != nil || isDemoted else { throw Rejection("LE8", "token \(lastToken) is not released") }
         case .expired:
             guard leases.mode == .timed else { throw Rejection("LE8", "the lease has no end") }
         case .sameNode:

@@ -7,6 +7,8 @@ package struct StandbyRecord: Sendable, Codable, Hashable {
     package var source: NodeName?
     /// The token of the first own primary; nil while this cluster follows.
     package var endedBy: FencingToken?
+    /// nil: the cluster was created as a standby cluster.
+    package var demotion: DemotionRecord?
     package init(upstream: StandbyUpstream) { self.upstream = upstream }
 }
 

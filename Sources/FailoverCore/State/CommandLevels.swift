@@ -11,6 +11,8 @@ extension ClusterCommand {
     /// The feature level that must be committed before this command is proposed. There is no default, so a new case must name its level.
     package var requiredLevel: UInt32 {
         switch self {
+        case .startOperation(let record) where record.kind == .standbyDemote: FeatureLevel.demotion
+        case .demoteCluster: FeatureLevel.demotion
         case .initCluster, .registerNode, .removeNode, .setSystemIdentifier, .setStanding, .setDrained, .fenceNode, .proveFence,
             .unfenceNode, .startOperation, .advanceOperation, .cancelOperation, .finishOperation, .recordRelease, .assignPrimary,
             .recordPromotion, .abandonAssignment, .setLeaseTerms, .settleLeaseWait, .setLeaseMode, .setHold, .clearHold, .releaseHold,

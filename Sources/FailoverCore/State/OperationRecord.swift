@@ -6,6 +6,11 @@ package struct OperationRecord: Sendable, Codable, Hashable {
         case failover, switchover, bootstrap
         /// The first primary of a cluster that followed another one.
         case standbyPromote = "standby_promote"
+        /// The cluster becomes a standby cluster. Its phases are `checkpoint`, `stop` and, after a failure, `undo`.
+        case standbyDemote = "standby_demote"
+
+        /// It stops a serving primary under its lease, and can be undone.
+        var stopsPrimary: Bool { self == .switchover || self == .standbyDemote }
     }
 
     /// Legal transitions: `OperationRecord.transitions`.
@@ -59,6 +64,8 @@ package struct OperationRecord: Sendable, Codable, Hashable {
     /// Where the new timeline begins. Before that, in a failover: the end of the last primary's WAL by its last report, if that
     /// came shortly before it was lost. Every later leader, and every further attempt, needs it (SE6).
     package var lsn: LSN?
+    /// Of `standbyDemote`.
+    package var demotion: DemotionOrder?
 
     package struct PhaseRecord: Sendable, Codable, Hashable {
         package var name: String

@@ -61,6 +61,7 @@ extension PostgresAction {
         case .awaitPromotion: "await_promotion"
         case .checkpoint: "checkpoint"
         case .reserveTimeline: "reserve_timeline"
+        case .identifyUpstream: "identify_upstream"
         case .inspectStopped: "inspect_stopped"
         case .clone: "clone"
         case .rewind: "rewind"

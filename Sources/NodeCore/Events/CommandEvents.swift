@@ -54,12 +54,13 @@ enum CommandEvents {
                 fields.merging(["op_id": record.id, "from": record.from?.rawValue ?? "", "to": record.to?.rawValue ?? ""]) { a, _ in a })
         case .advanceOperation(let id, _, .stop, _) where before.operation?.from == identity.name:
             effects.log(
-                .info, "agent.demote", "demote: this node's server is shut down for the switchover",
+                .info, "agent.demote", "demote: this node's server is shut down for the \(before.operation?.kind.rawValue ?? "switchover")",
                 fields.merging(["op_id": id]) { a, _ in a })
         case .finishOperation(let id, let result, let message):
             effects.log(
                 .info, "operation.finished", "\(before.operation?.kind.rawValue ?? "operation") \(result.rawValue): \(message)",
                 fields.merging(["op_id": id]) { a, _ in a })
+        case .demoteCluster: effects.log(.info, "standby.demoted", state.finished.last?.message ?? "", fields)
         case .pause: effects.log(.info, "cluster.paused", "automatic failover paused", fields)
         case .resume: effects.log(.info, "cluster.resumed", "automatic failover resumed", fields)
         case .registerNode(let record): effects.log(.info, "membership.registered", "node \(record.name) is registered", fields)
@@ -100,7 +101,7 @@ extension OperationRecord {
         switch kind {
         case .failover: .failover
         case .switchover: .switchover
-        case .bootstrap, .standbyPromote: nil
+        case .bootstrap, .standbyPromote, .standbyDemote: nil
         }
     }
 
@@ -123,7 +124,7 @@ extension ClusterCommand {
     /// A step of the operation that runs, whoever proposed it.
     var isPartOfOperation: Bool {
         switch self {
-        case .advanceOperation, .finishOperation, .assignPrimary, .recordPromotion, .abandonAssignment: true
+        case .advanceOperation, .finishOperation, .assignPrimary, .recordPromotion, .abandonAssignment, .demoteCluster: true
         default: false
         }
     }

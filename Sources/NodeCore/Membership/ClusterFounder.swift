@@ -42,8 +42,9 @@ enum ClusterFounder {
         return .patchPostgresParameters(expectedVersion: 0, set: settings.initialParameters, unset: [])
     }
 
-    /// The configuration file only proposes: a cluster that has or had a primary of its own follows no other.
+    /// The configuration file only proposes, and not to a cluster that has or had a primary of its own.
     private static func mayFollow(state: ClusterState) -> Bool {
-        state.operation == nil && (state.isStandby || (state.standby == nil && state.primary == nil && state.lastToken == .never))
+        guard state.operation == nil, !state.isDemoted else { return false }
+        return state.isStandby || (state.standby == nil && state.primary == nil && state.lastToken == .never)
     }
 }

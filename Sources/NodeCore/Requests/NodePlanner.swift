@@ -49,8 +49,9 @@ struct NodePlanner: RequestPlanner {
         // Nobody was appointed since it was fenced: it has the newest data, and is the way out when nobody else can be primary.
         let isLastPrimary: Bool = primary?.memberID == record.memberID && primary?.phase == .ended
         let follows: Bool =
-            primary?.phase == .serving && primary?.node != node && report?.isStreaming == true
-            && report?.facts?.server?.timeline == primary?.timeline
+            report?.isStreaming == true
+            && (state.isStandby
+                || (primary?.phase == .serving && primary?.node != node && report?.facts?.server?.timeline == primary?.timeline))
         // After a restore the operator says which node counts, and nobody can be followed before (D68).
         review.ask(
             "node.follows_primary", follows || isLastPrimary || state.barrier != nil, or: "node \"\(node)\" does not follow the primary",

@@ -11,7 +11,7 @@ struct PausePlanner: RequestPlanner {
     static func restoredRefusal(of request: ClusterRequest, state: ClusterState) -> BastionError? {
         guard state.barrier != nil else { return nil }
         switch request {
-        case .failover, .switchover, .restart, .reinitialize, .promoteStandby:
+        case .failover, .switchover, .restart, .reinitialize, .promoteStandby, .demoteToStandby:
             return .refusal(
                 "one_primary", "the cluster was restored, and no primary serves yet",
                 "name the node with the data that counts: `pgbastion resume --accept-primary NODE`")

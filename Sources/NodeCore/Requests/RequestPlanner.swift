@@ -76,6 +76,7 @@ extension ClusterRequest {
         case .rotateToken: "token.rotate"
         case .revokeToken: "token.revoke"
         case .promoteStandby: "standby.promote"
+        case .demoteToStandby: "standby.demote"
         case .acceptPrimary: "resume"
         case .recordBackup: "backup.record"
         case .claimBackup: "backup.claim"

@@ -58,7 +58,7 @@ extension ClusterRequest {
             .acceptPrimary(let name, _):
             [name]
         case .failover(let to, _), .switchover(let to, _, _): Set([to, primary].compactMap { $0 })
-        case .takeHold: Set([primary].compactMap { $0 })
+        case .takeHold, .demoteToStandby: Set([primary].compactMap { $0 })
         case .plan(let action, _, _): Set([action.node].compactMap { $0 })
         case .promoteStandby, .transferLeadership, .pause, .resume, .patchPostgresParameters, .cancelOperation, .cancelDirective,
             .cancelPlan, .createToken, .finalizeUpgrade, .setAccessRules, .enforceAccessRules, .rotateSecrets,

@@ -46,9 +46,9 @@ extension OperationView {
                 .failed, "\(kind) failed and was undone: \(message)", detail: "The cluster is as it was before.",
                 operationID: id)
         case .failed:
-            // Past the promotion something has changed for good (exit 7).
+            // Past the promotion, or the demotion, something has changed for good (exit 7).
             BastionError(
-                newTimeline == nil ? .failed : .incomplete, "\(kind) failed: \(message)",
+                newTimeline == nil && phase != "settle" ? .failed : .incomplete, "\(kind) failed: \(message)",
                 detail: "It ended in phase \"\(phase)\".", hint: "run `pgbastion op show \(id)`", operationID: id)
         }
     }

@@ -40,6 +40,7 @@ package enum RuleTable {
         replica.caught_up the replica streams and is not further behind than allowed
         no_long_transaction no transaction runs for longer than allowed
         no_base_backup no base backup is running
+        no_logical_slots the primary has no logical slot
         replay_running replay is not paused on the replica
         replica.has_logical_slots the consumers of the primary's logical slots go on when the replica takes over
         replica.can_take_over the replica's readiness check finds nothing against a promotion

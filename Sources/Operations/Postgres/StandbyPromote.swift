@@ -10,8 +10,8 @@ package enum StandbyPromoteOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "standby.promote", summary: "promote a standby cluster and make it writable",
         discussion: """
-            For a cluster with `standby_cluster`. The most advanced node becomes the first primary, on a new timeline, and the others \
-            follow it; there is no way back. Writes on the old cluster must have been stopped before, for example with `node fence`: \
+            For a cluster with `standby_cluster`, or after `standby demote`. The most advanced node becomes the primary, on a new \
+            timeline, and the others follow it. Stop the writes on the old cluster first, with `standby demote` or `node fence`: \
             nothing here can do that, and what it accepts later is not here. Lag counts against the last position the old primary is \
             known to have had; it need not answer any more.
             """,

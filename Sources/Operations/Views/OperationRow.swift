@@ -37,6 +37,7 @@ package struct OperationRow: OperationOutput, Hashable {
         case "reinitialize": name = "node.reinit"
         case "restart": name = "node.restart"
         case "standby_promote": name = "standby.promote"
+        case "standby_demote": name = "standby.demote"
         default: name = operation.kind
         }
         kind = operation.kind

@@ -118,6 +118,10 @@ actor ServerWorker: ServerComponent {
         case .awaitPromotion: await replay.awaitPromotion()
         case .checkpoint: try await promotion.checkpoint()
         case .reserveTimeline(let timeline): try await timelines.reserveTimeline(timeline)
+        case .identifyUpstream(let endpoint, let slot):
+            let upstream: SourceServer = SourceServer(endpoint: endpoint, input: input)
+            if let slot { try await upstream.create(slot: slot) }
+            return .identified(try await upstream.identity())
         case .inspectStopped: return .inspected(try await inspector.inspectStopped())
         case .clone(let source, let slot, let keepOldSeconds):
             try await reporting("clone", progress) { reporter throws(BastionError) in
@@ -237,7 +241,7 @@ extension PostgresAction {
     /// Settings and pledges must not wait for these (D34).
     fileprivate var mayTakeLong: Bool {
         switch self {
-        case .checkpoint, .awaitPromotion, .carrySlots, .keepSlots, .advanceSlots, .moveSlots: true
+        case .checkpoint, .awaitPromotion, .carrySlots, .keepSlots, .advanceSlots, .moveSlots, .identifyUpstream: true
         default: false
         }
     }

@@ -93,7 +93,8 @@ actor SettingsApplier: ServerComponent {
         if settings.carriesSlots == nil {
             settings.carriesSlots = SlotSettings.areCarried(by: try DurableFiles.read(input.settingsFile) ?? "")
         }
-        let own = try await encryptionSettings(settings).merging(keptForArchive(settings)) { own, _ in own }
+        var own = try await encryptionSettings(settings).merging(keptForArchive(settings)) { own, _ in own }
+        own[SettingsFile.memberSetting] = settings.applicationName
         var resolved: PostgresSettingsInput = input
         if let upstream = settings.upstream, !upstream.isOutside, try version().syncsSlots {
             resolved.database = await databaseInUse(upstream: upstream)

@@ -31,20 +31,52 @@ struct SourceServer: Sendable {
 
     func history() async throws(BastionError) -> (system: UInt64?, timeline: TimelineID, history: [TimelineSwitch]) {
         do throws(SQLFailure) {
-            return try await withSession(replication: true) { session throws(SQLFailure) in
-                let identity = try await session.run("IDENTIFY_SYSTEM", within: .seconds(10)).first?.rows.first
-                guard let identity, let number = identity[1].flatMap({ UInt32($0) }) else {
-                    throw SQLFailure(kind: .refused, message: "its answer is not understood")
-                }
-                var history: [TimelineSwitch] = []
-                if number > 1 {
-                    let row = try await session.run("TIMELINE_HISTORY \(number)", within: .seconds(10)).first?.rows.first
-                    history = TimelineHistoryFile.parse((row?.last ?? nil) ?? "")
-                }
-                return (identity[0].flatMap { UInt64($0) }, TimelineID(number), history)
+            let found: UpstreamIdentity = try await withSession(replication: true) { session throws(SQLFailure) in
+                try await identifySystem(session: session)
             }
+            return (found.systemIdentifier, found.position.timeline, found.history)
         } catch {
             throw error.error("could not ask \"\(endpoint.node)\" for its timeline history")
+        }
+    }
+
+    func identity() async throws(BastionError) -> UpstreamIdentity {
+        do throws(SQLFailure) {
+            return try await withSession(replication: true) { session throws(SQLFailure) in
+                // Asked first: a promotion in between must not look like a writable server on the old timeline.
+                let isInRecovery: Bool = try await show(setting: "in_hot_standby", session: session) != "off"
+                var found: UpstreamIdentity = try await identifySystem(session: session)
+                found.isInRecovery = isInRecovery
+                found.memberName = try await show(setting: SettingsFile.memberSetting, session: session)
+                return found
+            }
+        } catch {
+            throw error.error("could not ask \(endpoint.host):\(endpoint.port) for its WAL position")
+        }
+    }
+
+    private func identifySystem(session: SQLSession) async throws(SQLFailure) -> UpstreamIdentity {
+        let row: [String?]? = try await session.run("IDENTIFY_SYSTEM", within: .seconds(10)).first?.rows.first
+        guard let row, row.count >= 3, let number = row[1].flatMap({ UInt32($0) }), let lsn = row[2].flatMap({ LSN($0) }) else {
+            throw SQLFailure(kind: .refused, message: "its answer is not understood")
+        }
+        var found: UpstreamIdentity = UpstreamIdentity(
+            endpoint: endpoint, systemIdentifier: row[0].flatMap { UInt64($0) },
+            position: WALPosition(timeline: TimelineID(number), lsn: lsn))
+        if number > 1 {
+            let file: [String?]? = try await session.run("TIMELINE_HISTORY \(number)", within: .seconds(10)).first?.rows.first
+            found.history = TimelineHistoryFile.parse((file?.last ?? nil) ?? "")
+        }
+        return found
+    }
+
+    /// nil if the server has no such setting (42704).
+    private func show(setting: String, session: SQLSession) async throws(SQLFailure) -> String? {
+        do {
+            return try await session.run("SHOW \(setting)", within: .seconds(10)).first?.value
+        } catch {
+            guard error.state == "42704" else { throw error }
+            return nil
         }
     }
 

@@ -9,6 +9,8 @@ struct SettingsFile: Sendable {
 
     static let fingerprintSetting = "pgbastion.settings"
     static let restoreSetting = "pgbastion.restore_command"
+    /// Tells a node of this cluster from one of another with the same data, under whatever address it is reached.
+    static let memberSetting = "pgbastion.member"
     /// The node's own `unix_socket_directories`, which the command line of the next start takes from here.
     static let socketsSetting = "pgbastion.socket_directories"
     /// A name that no standby has: commits wait as long as it is set.

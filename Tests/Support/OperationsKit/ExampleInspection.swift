@@ -12,7 +12,7 @@ package enum ExampleInspection {
         case .checkpoint: .checkpoint(lsn: view.primary?.lsn, seconds: 0.8)
         case .dropSlot: .done
         case .planClone: .steps(["copy about 2048 MiB with basebackup", "make the copy the data directory"])
-        case .checkSettings: .problems([:])
+        case .checkSettings, .checkUpstream: .problems([:])
         case .settings(let names):
             .settings(names.map { SettingFacts(name: $0, value: "64MB", fileValue: "64MB", pendingRestart: false) })
         case .outcome: .outcome(nil)

@@ -15,7 +15,7 @@ extension SimPostgres {
         case .stopReceiver: sim.random.time(sim.plan.answerTime)
         case .proveSynchronousWait: sim.random.time(1010...1200)
         case .checkpoint: sim.random.time(20...300)
-        case .inspectStopped: sim.random.time(20...120)
+        case .inspectStopped, .identifyUpstream: sim.random.time(20...120)
         case .clone: sim.random.time(400...1500)
         case .rewind: sim.random.time(200...900)
         }
@@ -80,6 +80,7 @@ extension SimPostgres {
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             changeSlots(by: action)
         case .stopReceiver(let settings): return stopReceiver(settings)
+        case .identifyUpstream: return failed("no other cluster answers")
         case .checkpoint:
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             if server.phase == .primary { files.checkpointTimeline = files.timeline }
