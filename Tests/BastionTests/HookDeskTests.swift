@@ -64,13 +64,15 @@ import Waiting
         #expect(reasons[0].contains("on_role_change came next") && reasons[1].contains("longer than 1s"))
     }
 
-    @Test func `before a promotion a status refuses, and neither silence nor a missing program does`() throws {
+    @Test(arguments: [false, true])
+    func `before a promotion a status refuses, and silence or a missing program only if the hook is required`(isRequired: Bool) throws {
         let log = Log()
         func asks(_ arguments: [String]) throws -> String? {
             let count = log.answers.withLock { $0.count }
             let desk = try desk(log) {
                 $0.beforePromotion = arguments
                 $0.promotionTimeLimit = .seconds(1)
+                $0.isBeforePromotionRequired = isRequired
             }
             var call = HookCall(.beforePromotion, .replica)
             call.token = FencingToken(4)
@@ -80,8 +82,9 @@ import Waiting
         }
         #expect(try asks(shell("exit 0")) == nil)
         #expect(try asks(shell("exit 3"))?.contains("status 3") == true)
-        #expect(try asks(shell("sleep 60")) == nil)
-        #expect(try asks(["/nonexistent/program"]) == nil)
+        for failing in [shell("sleep 60"), shell("kill -9 $$"), ["/nonexistent/program"]] {
+            #expect((try asks(failing) != nil) == isRequired)
+        }
         #expect(try asks([]) == nil)
     }
 

@@ -20,7 +20,7 @@ import Testing
         facts.systemd.isPresent = true
         facts.systemd.unitFile = "/lib/systemd/system/pgbastion.service"
         facts.systemd.service = SystemdInspection.service([try Self.unit()])
-        // What its limits permit; its bounding set has none of the capabilities that would do the same.
+        // What its limits permit; it grants none of the capabilities that would do the same.
         #expect(facts.systemd.service["LimitMEMLOCK"] == "infinity" && facts.systemd.service["LimitRTPRIO"] == "10")
         facts.machine.permittedByLimits = ["ipc_lock", "sys_nice"]
         for check in DiagnosisCheck.all where check.id.hasPrefix("systemd.") || check.id == "local.capabilities" {
@@ -37,6 +37,14 @@ import Testing
         #expect(service["Restart"] == "always" && service["OOMPolicy"] == "continue")
         #expect(service["RuntimeDirectoryMode"] == "0755")
         #expect(service["ExecStop"]?.contains("is-system-running | grep -qx stopping && kill -PWR $MAINPID") == true)
+    }
+
+    @Test func `nothing in it breaks sudo, and it waits for its file systems`() throws {
+        let text = try Self.unit()
+        let service = SystemdInspection.service([text])
+        #expect(service["CapabilityBoundingSet"] == nil && service["NoNewPrivileges"] == nil)
+        #expect(service["OOMScoreAdjust"] == "-900")
+        #expect(text.contains("\nRequiresMountsFor=/etc/postgresql /var/lib/postgresql\n"))
     }
 
     @Test func `systemd hears of a daemon at half of its patience, and only while the core takes steps`() throws {

@@ -56,6 +56,7 @@ import Testing
         func bench(programs: UInt32?) throws -> TestNodes {
             var state = try TestNodes("a").state("a")
             state.cluster?.programs = programs
+            state.cluster?.finalizedLevel = nil
             state.nodes[name("a")]?.kind = .data
             return try TestNodes(restored: state, on: "a")
         }
@@ -65,6 +66,8 @@ import Testing
         let upgraded = try bench(programs: FeatureLevel.plans)
         _ = try #require(upgraded.ask("a", change)).get()
         #expect(upgraded.state("a").postgresParameters?.values == ["wal_level": "logical"])
+        let newer = ClusterRequest.patchPostgresParameters(expectedVersion: nil, set: ["search_path": "shop"], unset: [])
+        #expect(failure(upgraded.ask("a", newer))?.checks.first?.id == "upgrade.finalized")
     }
 
     @Test func `a hold outside its limits is refused`() throws {

@@ -57,7 +57,7 @@ import Testing
         #expect(await gateway.submissions.isEmpty)
     }
 
-    @Test func `an administrator may manage the archive's commands, and no other programs`() async throws {
+    @Test func `an administrator may manage the archive's commands, and not the settings of one node`() async throws {
         let gateway = gateway()
         let plain = try context(gateway, wait: .seconds(5))
         var override = plain
@@ -66,11 +66,30 @@ import Testing
         let refusal = await #expect(throws: BastionError.self) { try await change.carryOut(in: plain) }
         #expect(refusal?.checks.first?.overridable == true && refusal?.hint?.contains("--override pgconfig.allowed") == true)
         #expect(try await change.carryOut(in: override).parameters == ["archive_command": "/bin/true"])
-        let other = PgconfigChange(set: ["shared_preload_libraries": "x"], unset: [], expectedVersion: nil)
+        let other = PgconfigChange(set: ["ssl_passphrase_command": "x"], unset: [], expectedVersion: nil)
         await #expect(throws: BastionError.self) { try await other.carryOut(in: override) }
         let unset = PgconfigChange(set: [:], unset: ["archive_command"], expectedVersion: nil)
         #expect(try await unset.carryOut(in: plain).parameters.isEmpty)
         #expect(try #require(Catalogue.operation(named: "pgconfig.set")).definition.requiredRole(overrides: ["pgconfig.allowed"]) == .admin)
+    }
+
+    @Test func `libraries are looked for on every node, and one that does not answer refuses the change`() async throws {
+        let change = PgconfigChange(set: ["shared_preload_libraries": "citus"], unset: [], expectedVersion: nil)
+        for isSilent in [false, true] {
+            let gateway = RecordedGateway(
+                ExampleCluster.healthy,
+                nodeBehaviour: { node, _, _ throws(BastionError) in
+                    guard node.rawValue == "node3" else { return .inspected(.problems([:])) }
+                    if isSilent { throw BastionError(.timeout, "no answer") }
+                    return .inspected(.problems(["shared_preload_libraries": "not installed"]))
+                })
+            var administrator = try context(gateway)
+            administrator.metadata.overrides = ["pgconfig.allowed"]
+            let refusal = await #expect(throws: BastionError.self) { try await change.carryOut(in: administrator) }
+            #expect(refusal?.code == (isSilent ? .unavailable : .invalidData))
+            #expect(refusal?.message.contains("node3") == true)
+            #expect(await gateway.submissions.isEmpty)
+        }
     }
 
     @Test func `unset needs no check of values; a dry run changes nothing`() async throws {
