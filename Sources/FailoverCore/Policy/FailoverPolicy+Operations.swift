@@ -390,17 +390,4 @@ extension FailoverPolicy {
         else { return nil }
         return end - position.lsn
     }
-
-    func advance(
-        _ operation: OperationRecord, _ to: OperationRecord.Phase, _ detail: String, _ d: inout PolicyDecision
-    ) {
-        d.propose(.advanceOperation(id: operation.id, from: operation.phase, to: to, detail: detail), ["D37"])
-    }
-
-    func finish(
-        _ operation: OperationRecord, _ result: OperationRecord.Result, _ message: String, _ c: PolicyContext,
-        _ d: inout PolicyDecision
-    ) {
-        d.propose(.finishOperation(id: operation.id, result: result, message: message), ["D40"])
-    }
 }

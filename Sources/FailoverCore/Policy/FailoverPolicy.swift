@@ -65,6 +65,21 @@ package struct FailoverPolicy: Sendable {
         return true
     }
 
+    // MARK: Steps of a switchover or demotion
+
+    func advance(
+        _ operation: OperationRecord, _ to: OperationRecord.Phase, _ detail: String, _ d: inout PolicyDecision
+    ) {
+        d.propose(.advanceOperation(id: operation.id, from: operation.phase, to: to, detail: detail), ["D37"])
+    }
+
+    func finish(
+        _ operation: OperationRecord, _ result: OperationRecord.Result, _ message: String, _ c: PolicyContext,
+        _ d: inout PolicyDecision
+    ) {
+        d.propose(.finishOperation(id: operation.id, result: result, message: message), ["D40"])
+    }
+
     // MARK: DE8
 
     /// A writable server without the current token is fenced, and shown as split brain.

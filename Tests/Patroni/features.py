@@ -1,0 +1,453 @@
+#!/usr/bin/env python3
+"""features.py PROGRAM [PART...]: what Patroni users rely on, with real clusters on loopback.
+
+Without a part, all of them run. As root, the daemons and servers run as the user postgres.
+"""
+
+import argparse
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import traceback
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "Postgres"))
+
+import servers  # noqa: E402
+from cluster import Cluster, Failure, Session, SQLError, send, wait  # noqa: E402
+from versions import become, place  # noqa: E402
+
+# Generous, because these tests measure no time.
+LEASE = "failover: {primary_lease: 10s}\n"
+
+
+def require(condition, message):
+    if not condition:
+        raise Failure(message)
+
+
+def refused(node, words, status, text):
+    done = node.pgbastion(*words.split(), check=False)
+    found = done.stdout + done.stderr
+    require(done.returncode == status and text in found, f"{words}: expected status {status} and {text!r}, got {done.returncode}: {found}")
+
+
+def said(node, words):
+    done = node.pgbastion(*words.split(), check=False)
+    return done.stdout + done.stderr
+
+
+def configure(node, postgresql="", hooks=""):
+    """Replaces what an earlier call added to the node's file."""
+    base = node.__dict__.setdefault("base", node.configuration.read_text())
+    text = base.replace("postgresql: {", f"postgresql: {{{postgresql}, ") if postgresql else base
+    node.configuration.write_text(text + (f"hooks: {{{hooks}}}\n" if hooks else ""))
+
+
+def stop_daemon(node):
+    for process in node.processes("serve"):
+        send(process, signal.SIGTERM)
+    wait("the daemon ends", 30, lambda: not node.processes("serve"))
+
+
+def are_following(cluster):
+    nodes = cluster.nodes[0].status().get("nodes") or []
+    return len(nodes) == len(cluster.nodes) and all(node["state"] == "streaming" and node["standing"] == "ready" for node in nodes)
+
+
+class Site:
+    """The clusters and files of one part."""
+
+    def __init__(self, directory, program, programs):
+        self.directory, self.program, self.programs, self.clusters = directory, program, programs, []
+
+    def cluster(self, name, nodes, extra=LEASE):
+        self.clusters.append(Cluster(name, self.directory, self.program, self.programs, nodes, extra))
+        return self.clusters[-1]
+
+    def script(self, name, text):
+        path = self.directory / name
+        path.write_text(f"#!/bin/sh\nset -e\n{text}\n")
+        path.chmod(0o755)
+        return path
+
+    @staticmethod
+    def join(cluster):
+        first = cluster.nodes[0]
+        for node in cluster.nodes[1:]:
+            node.start()
+            wait(f"{node.name} answers", 30, node.status)
+            first.pgbastion("peer", "add", node.name, f"127.0.0.1:{node.raft}")
+
+    def start(self, cluster):
+        cluster.nodes[0].start()
+        wait("a primary serves", 90, lambda: cluster.is_whole(1))
+        self.join(cluster)
+        wait("the cluster is whole", 90, cluster.is_whole)
+
+    def pair(self, nodes, standby_nodes):
+        """A cluster with a table, and its standby cluster."""
+        blue = self.cluster("blue", nodes)
+        configure(blue.nodes[0], "initdb: [--auth-host=trust], parameters: {wal_level: logical}")
+        self.start(blue)
+        source = blue.primary()
+        source.ask("CREATE TABLE acknowledged (id int PRIMARY KEY)")
+        upstream = f"standby_cluster: {{host: 127.0.0.1, port: {source.port}, slot: green}}\n"
+        green = self.cluster("green", standby_nodes, LEASE + upstream)
+        (green.nodes[0].state / "postgresql").mkdir()
+        shutil.copy(source.state / "postgresql" / "secrets.json", green.nodes[0].state / "postgresql")
+        green.nodes[0].start()
+        wait("the source follows", 90, lambda: [node["standing"] for node in green.nodes[0].status().get("nodes") or []] == ["ready"])
+        self.join(green)
+        wait("the standby cluster follows", 90, lambda: are_following(green))
+        return blue, green
+
+
+class Writer(threading.Thread):
+    """Inserts into one server for as long as it takes writes, and remembers what was acknowledged."""
+
+    numbers = itertools.count(1)
+
+    def __init__(self, node):
+        super().__init__(daemon=True)
+        self.session = Session(str(node.run / f".s.PGSQL.{node.port}"), user="postgres")
+        self.acknowledged = set()
+
+    def run(self):
+        try:
+            while True:
+                number = next(self.numbers)
+                # A commit whose wait for the replica was cut short comes with a warning.
+                if not self.session.query(f"INSERT INTO acknowledged VALUES ({number})", within=30)[1]:
+                    self.acknowledged.add(number)
+                time.sleep(0.005)
+        except (OSError, SQLError):
+            self.session.close()
+
+
+def founding(site):
+    """initdb options, post_init, initial and local parameters, listen addresses."""
+    cluster = site.cluster("main", 1)
+    node = cluster.nodes[0]
+    for wrong, text in ("work_mem: banana", "invalid value"), ("shared_preload_libraries: absent", "is not installed"):
+        configure(node, f"parameters: {{{wrong}}}")
+        refused(node, "serve", 78, text)
+    require(not node.data.exists(), "a refused start made a data directory")
+
+    runs, sockets = site.directory / "runs", site.directory / "sockets"
+    sockets.mkdir()
+    hook = site.script("post-init", f"""echo "$#" >>{runs}
+psql -v ON_ERROR_STOP=1 "$1" -c 'CREATE ROLE shop' -c 'CREATE EXTENSION pg_stat_statements' -c 'TABLE pg_stat_statements LIMIT 0'
+test -e {site.directory}/succeed""")
+    keys = f"""listen_addresses: [127.0.0.1, 127.0.0.2], initdb: [--locale=C, --encoding=LATIN1, --auth-host=trust],
+  parameters: {{max_connections: 150, shared_buffers: 24MB, shared_preload_libraries: pg_stat_statements, work_mem: 5MB}},
+  local_parameters: {{work_mem: WORK, unix_socket_directories: {sockets}, log_directory: {site.directory}}}"""
+    configure(node, keys.replace("WORK", "6MB"), f"post_init: {hook}")
+    node.start()
+    wait("status names the failed hook", 90, lambda: "hooks.post_init failed" in json.dumps(node.status()))
+    require(not list(node.home.glob("data*")) and not node.status().get("primary"), "a failed post_init left data or a primary")
+    stop_daemon(node)
+    runs.unlink()
+    (site.directory / "succeed").touch()
+    node.start()
+    wait("a primary serves", 90, cluster.is_whole)
+
+    expected = {
+        "max_connections": "150", "shared_buffers": "24MB", "shared_preload_libraries": "pg_stat_statements", "work_mem": "6MB",
+        "server_encoding": "LATIN1", "data_checksums": "on", "listen_addresses": "127.0.0.1,127.0.0.2",
+        "log_directory": str(site.directory)}
+    found = {name: node.ask(f"SHOW {name}") for name in expected}
+    require(found == expected, f"the first start has {found}")
+    pending = node.pgbastion("pgconfig", "pending-restart").stdout
+    require("node1" not in pending, f"a restart is pending: {pending}")
+    require(node.ask("SELECT count(*) FROM pg_roles WHERE rolname = 'shop'") == "1", "the role of post_init is missing")
+    for address in ("127.0.0.2", node.port), str(sockets / f".s.PGSQL.{node.port}"):
+        Session(address, user="postgres").close()
+    if os.environ.get("PROTECTED"):
+        scores = [pathlib.Path(f"/proc/{node.postmaster()}/oom_score_adj").read_text().strip(),
+                  node.ask("SELECT pg_read_file('/proc/self/oom_score_adj')").strip()]
+        require(scores == ["-900", "0"], f"postmaster and backend have the OOM scores {scores}")
+
+    configure(node, keys.replace("WORK", "7MB, wrok_mem: 1"), f"post_init: {hook}")
+    node.pgbastion("config", "reload")
+    wait("the local parameter is reloaded", 30, lambda: node.ask("SHOW work_mem") == "7MB")
+    wait("the unknown one is logged", 30, lambda: "local_parameters.wrok_mem" in node.log.read_text())
+    node.pgbastion("pgconfig", "unset", "work_mem", "--yes")
+    stop_daemon(node)
+    node.start()
+    wait("the daemon is back", 60, cluster.is_whole)
+    require("work_mem" not in node.pgbastion("pgconfig", "get").stdout, "the initial parameters were applied again")
+    require(runs.read_text() == "1\n", f"post_init ran with these numbers of arguments: {runs.read_text()!r}")
+
+
+def settings(site):
+    """pgconfig judges by what PostgreSQL knows, and looks for libraries on every node."""
+    cluster = site.cluster("main", 2)
+    first, second = cluster.nodes
+    libraries = site.directory / "libraries"
+    libraries.mkdir()
+    installed = subprocess.check_output([site.programs / "pg_config", "--pkglibdir"], text=True).strip()
+    shutil.copy(f"{installed}/auto_explain.so", libraries / "only_first.so")
+    configure(first, f"local_parameters: {{dynamic_library_path: '{libraries}:$libdir'}}")
+    site.start(cluster)
+    values = {"search_path": "shop,public", "log_replication_commands": "on", "wal_sender_timeout": "1min"}
+    version = int(first.ask("SHOW server_version_num")) // 10000
+    values |= {"recovery_prefetch": "off"} if version >= 15 else {}
+    values |= {"transaction_timeout": "1h"} if version >= 17 else {}
+    first.pgbastion("pgconfig", "set", *(f"{name}={value}" for name, value in values.items()), "--yes")
+    for node in cluster.nodes:
+        wait(f"{node.name} has the settings", 30, lambda node=node: {name: node.ask(f"SHOW {name}") for name in values} == values)
+
+    override = "--override pgconfig.allowed --confirm main"
+    refused(first, "pgconfig set wal_sender_timeout=0 --yes", 65, "from 5s")
+    refused(first, "pgconfig set block_size=4096 --yes", 65, "cannot be changed")
+    refused(first, f"pgconfig set log_directory=/tmp {override}", 3, "local_parameters")
+    refused(first, f"pgconfig set fsync=off {override}", 3, "belongs to pgbastion")
+    refused(first, "pgconfig set shared_preload_libraries=auto_explain --yes", 3, "--override pgconfig.allowed")
+    refused(first, f"pgconfig set shared_preload_libraries=auto_explain,only_first {override}", 65, 'on node2: library "only_first"')
+    first.pgbastion(*f"pgconfig set shared_preload_libraries=auto_explain {override}".split())
+    for node in second, first:
+        node.pgbastion("node", "restart", node.name, "--yes")
+        wait("the cluster is whole", 60, cluster.is_whole)
+        require(node.ask("SHOW shared_preload_libraries") == "auto_explain", f"{node.name} has not loaded the library")
+    refused(first, "pgconfig set auto_explain.sample_rate=2 --yes", 65, "from 0 to 1")
+    refused(first, "pgconfig set auto_explain.log_fromat=json --yes", 65, "unrecognized")
+    first.pgbastion("pgconfig", "set", "auto_explain.log_min_duration=2s", "shop.region=eu", "--yes")
+    wait("the extension's setting applies", 30, lambda: second.ask("SHOW auto_explain.log_min_duration") == "2s")
+
+
+def promotion_hook(site):
+    """A required before_promotion forbids the promotion unless it succeeds, and may outlast failover.promote_timeout."""
+    cluster = site.cluster("main", 2, "failover: {primary_lease: 10s, promote_timeout: 5s}\n")
+    first, second = cluster.nodes
+    site.start(cluster)
+    told = site.directory / "told"
+
+    def switch_over(program, limit):
+        configure(second, hooks=f"before_promotion: {program}, before_promotion_required: true, promotion_time_limit: {limit}")
+        second.pgbastion("config", "reload")
+        first.pgbastion("switchover", "node2", "--yes", check=False)
+        wait("the cluster is whole", 90, cluster.is_whole)
+        return cluster.primary()
+
+    for program, reason in (site.directory / "missing", "could not run"), (site.script("hang", "sleep 60"), "longer than 1s"):
+        require(switch_over(program, "1s") is first, f"node2 was promoted although its hook is {program.name}")
+        require(reason in first.pgbastion("events", "-o", "json").stdout, f"no event says {reason!r}")
+    slow = site.script("fence", f'sleep 7; echo "$PGBASTION_OPERATION_KIND $PGBASTION_PREVIOUS_PRIMARY" >>{told}')
+    require(switch_over(slow, "30s") is second, "node2 was not promoted after its hook")
+    require(told.read_text() == "switchover node1\n", f"the hook was told {told.read_text()!r}")
+
+
+def swap(site):
+    """Two clusters swap their roles under write load, and back."""
+    blue, green = site.pair(2, 2)
+    primary, address = blue.primary(), f"127.0.0.1:{green.nodes[1].port}"
+    replica = next(node for node in blue.nodes if node is not primary)
+    refused(primary, f"standby demote localhost:{replica.port} --dry-run", 3, "own node")
+    refused(primary, f"standby demote 127.0.0.1:{green.nodes[0].writes} --dry-run", 3, "PostgreSQL's own port")
+    refused(green.nodes[0], f"standby demote 127.0.0.1:{replica.port} --dry-run", 3, "standby_cluster")
+    refused(primary, f"standby demote {address} --dry-run", 0, "ok    upstream.caught_up")
+
+    acknowledged = set()
+    for old, new in (blue, green), (green, blue):
+        writer = Writer(old.primary())
+        writer.start()
+        wait("rows are written", 30, lambda writer=writer: len(writer.acknowledged) > 50)
+        words = f"standby demote 127.0.0.1:{new.nodes[1].port} --slot {old.name} --confirm {old.name}"
+        refused(old.nodes[1], words, 0, "which has all its WAL")
+        writer.join(30)
+        require(not writer.is_alive(), "the demoted cluster still takes writes")
+        acknowledged |= writer.acknowledged
+        refused(old.nodes[0], words, 0, "already")
+        wait("no server is writable", 60, lambda: all(node.ask("SELECT pg_is_in_recovery()") == "t" for node in blue.nodes + green.nodes))
+        wait("the proxy names the upstream", 10, lambda old=old: is_refused_as_standby(old.nodes[0]))
+
+        new.nodes[0].pgbastion("standby", "promote", "--confirm", new.name)
+        wait("the promoted cluster is whole", 90, new.is_whole)
+        marker = next(Writer.numbers)
+        new.primary().ask(f"INSERT INTO acknowledged VALUES ({marker})")
+        acknowledged.add(marker)
+        for node in blue.nodes + green.nodes:
+            wait(f"every acknowledged row on {node.cluster.name} {node.name}", 60,
+                 lambda node=node, rows=frozenset(acknowledged): has_rows(node, rows))
+        wait("the demoted cluster follows", 60, lambda old=old: are_following(old))
+
+    # The demotion outlasts a power failure, and the file's standby_cluster does not replace its upstream.
+    for node in green.nodes:
+        node.lose_power()
+    for node in green.nodes:
+        node.start()
+    wait("the demoted cluster follows again", 90, lambda: are_following(green))
+    require(green.nodes[0].status()["standby_of"] == f"127.0.0.1:{blue.nodes[1].port}", "the upstream has changed")
+    blue.nodes[0].pgbastion("switchover", "--yes")
+    wait("the twice promoted cluster switches over", 90, blue.is_whole)
+    marker = next(Writer.numbers)
+    blue.primary().ask(f"INSERT INTO acknowledged VALUES ({marker})")
+    wait("the standby cluster follows the switchover", 60, lambda: all(has_row(node, marker) for node in green.nodes))
+
+
+def interrupted(site):
+    """Every daemon is killed while the primary of a demotion is stopped. The cluster gets a primary again, and no commit is lost."""
+    blue, green = site.pair(3, 1)
+    primary, new = blue.primary(), green.nodes[0]
+    demote = f"standby demote 127.0.0.1:{new.port} --confirm blue"
+    writer = Writer(primary)
+    writer.start()
+    wait("rows are written", 30, lambda: len(writer.acknowledged) > 50)
+    # Without the last record at the upstream, the demotion stays in its phase.
+    receiver = int(new.ask("SELECT pid FROM pg_stat_wal_receiver"))
+    send(receiver, signal.SIGSTOP)
+    try:
+        primary.ask("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE slot_name = 'green'")
+        primary.pgbastion(*demote.split(), "--no-wait")
+        wait("the primary stops", 60, lambda: primary.postmaster() is None)
+        for node in blue.nodes:
+            for process in node.processes("serve"):
+                send(process, signal.SIGKILL)
+    finally:
+        send(receiver, signal.SIGCONT)
+    for node in blue.nodes:
+        node.start()
+    wait("the cluster has a primary again", 120, blue.is_whole)
+    writer.join(30)
+    require(not primary.status().get("standby_of"), "the cluster was demoted without a confirmation")
+
+    wait("the standby has caught up", 60, lambda: has_row(new, max(writer.acknowledged)))
+    refused(primary, demote, 0, "which has all its WAL")
+    new.pgbastion("standby", "promote", "--confirm", "green")
+    new.ask("INSERT INTO acknowledged VALUES (0)")
+    for node in [new, *blue.nodes]:
+        wait(f"every acknowledged row on {node.cluster.name} {node.name}", 60, lambda node=node: has_rows(node, writer.acknowledged | {0}))
+
+
+def has_rows(node, numbers):
+    return numbers <= set(map(int, node.column("SELECT id FROM acknowledged")))
+
+
+def is_refused_as_standby(node):
+    try:
+        node.through("SELECT 1")
+    except (OSError, SQLError) as error:
+        return "follows another one" in str(error)
+    return False
+
+
+def has_row(node, number):
+    return node.ask(f"SELECT count(*) FROM acknowledged WHERE id = {number}") == "1"
+
+
+def failback(site):
+    """A demotion that is not confirmed is undone; a fenced cluster follows its successor; a diverged one needs an override and a clone."""
+    blue, green = site.pair(1, 1)
+    old, new = blue.nodes[0], green.nodes[0]
+    demote_blue = f"standby demote 127.0.0.1:{new.port} --confirm blue"
+
+    old.ask("SELECT pg_create_logical_replication_slot('orders', 'pgoutput')")
+    wait("the logical slot refuses the demotion", 30, lambda: "no_logical_slots" in said(old, f"{demote_blue} --dry-run"))
+    old.ask("SELECT pg_drop_replication_slot('orders')")
+    wait("nothing refuses the demotion", 30, lambda: "nothing was changed" in said(old, f"{demote_blue} --dry-run"))
+
+    # The standby answers, but cannot receive the last record.
+    receiver = int(new.ask("SELECT pid FROM pg_stat_wal_receiver"))
+    send(receiver, signal.SIGSTOP)
+    try:
+        old.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        refused(old, demote_blue, 1, "was undone")
+    finally:
+        send(receiver, signal.SIGCONT)
+    wait("the primary serves again", 60, blue.is_whole)
+    old.ask("INSERT INTO acknowledged VALUES (1)")
+    wait("the standby has caught up", 60, lambda: has_row(new, 1))
+
+    # The cutover of docs/standby-clusters.md.
+    old.pgbastion("pause")
+    old.pgbastion("node", "fence", "node1", "--yes")
+    new.pgbastion("wait", "lag<=0")
+    new.pgbastion("standby", "promote", "--confirm", "green")
+    new.ask("INSERT INTO acknowledged VALUES (2)")
+    refused(old, demote_blue, 0, "which has all its WAL")
+    wait("the fenced cluster follows", 60, lambda: has_row(old, 2))
+    wait("it can be unfenced", 30, lambda: old.pgbastion("node", "unfence", "node1", "--yes", check=False).returncode == 0)
+    old.pgbastion("resume")
+    refused(old, f"standby demote 127.0.0.1:{new.writes} --slot blue --confirm blue", 0, f"standby of 127.0.0.1:{new.writes}")
+    wait("it follows the proxy", 60, lambda: new.ask("SELECT active FROM pg_replication_slots WHERE slot_name = 'blue'") == "t")
+
+    # Both are writable, by an operator's mistake.
+    old.pgbastion("standby", "promote", "--confirm", "blue")
+    old.ask("INSERT INTO acknowledged VALUES (3)")
+    new.ask("INSERT INTO acknowledged VALUES (4)")
+    demote_green = f"standby demote 127.0.0.1:{old.port} --confirm green"
+    refused(new, demote_green, 3, "--override upstream.not_diverged")
+    refused(new, f"{demote_green} --override upstream.not_diverged", 0, "has diverged")
+    wait("the diverged data can be read", 60, lambda: has_row(new, 4) and "node reinit node1" in json.dumps(new.status()))
+    require(new.ask("SHOW primary_conninfo") == "", "diverged data follows the upstream")
+    new.pgbastion("node", "reinit", "node1", "--yes")
+    wait("the clone follows", 90, lambda: are_following(green) and has_row(new, 3) and not has_row(new, 4))
+    require(list(new.home.glob("data.quarantine-*")), "the diverged data was not kept")
+
+
+PARTS = {part.__name__.replace("_", "-"): part for part in (founding, settings, promotion_hook, swap, interrupted, failback)}
+
+
+def run(name, program, programs):
+    site = Site(pathlib.Path(tempfile.mkdtemp(prefix="pgbastion-features-", dir=place())), program, programs)
+    began = time.monotonic()
+    try:
+        PARTS[name](site)
+        for cluster in site.clusters:
+            cluster.check_invariants()
+        print(f"{name}: passed in {time.monotonic() - began:.0f} s", flush=True)
+        return True
+    except Exception:
+        traceback.print_exc()
+        for cluster in site.clusters:
+            cluster.end_of_logs()
+        print(f"{name}: FAILED", flush=True)
+        return False
+    finally:
+        for cluster in site.clusters:
+            cluster.stop()
+        shutil.rmtree(site.directory, ignore_errors=True)
+
+
+def protect_like_the_unit():
+    """OOMScoreAdjust=-900, which needs CAP_SYS_RESOURCE."""
+    try:
+        pathlib.Path("/proc/self/oom_score_adj").write_text("-900")
+        os.environ["PROTECTED"] = "1"
+    except OSError:
+        print("the OOM scores are not checked: this process may not lower its own", flush=True)
+
+
+def main(options):
+    programs, binary = servers.programs(options.postgres), options.program.read_bytes()
+    protect_like_the_unit()
+    if os.geteuid() == 0:
+        become("postgres")
+    os.chdir("/")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    with tempfile.TemporaryDirectory(prefix="pgbastion-features-program-") as directory:
+        program = pathlib.Path(directory) / "pgbastion"
+        program.write_bytes(binary)
+        program.chmod(0o755)
+        results = [run(name, program, programs) for name in options.parts or PARTS]
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    reader = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    reader.add_argument("--postgres", type=int, default=15, help="major version")
+    reader.add_argument("program", type=pathlib.Path)
+    reader.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+    arguments = reader.parse_args()
+    if unknown := set(arguments.parts) - PARTS.keys():
+        reader.error(f"unknown parts: {', '.join(sorted(unknown))}")
+    sys.exit(main(arguments))
