@@ -79,7 +79,11 @@ steps:
           remote: [ { run: machine.migrate, with: { node: "${replica.name}", address: "${replica.address}", step: take-over } } ]
           done_when: { path: "nodes[name=${replica.name}].healthy", equals: true }
           timeout: 30m
-          simulate: [ { path: nodes, append: { name: "${replica.name}", role: replica, healthy: true } } ]
+          simulate:
+            - { path: nodes, append: { name: "${replica.name}", role: replica, healthy: true } }
+            - { path: synchronous.mode, set: quorum }
+            - { path: synchronous.degraded, set: false }
+            - { path: raft.failures_tolerated, set: 1 }
         undo: none
   - id: synchronous
     title: pgbastion's own synchronous replication replaces Patroni's

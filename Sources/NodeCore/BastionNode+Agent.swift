@@ -14,6 +14,7 @@ extension BastionNode {
         context.promotion = promotionPermission
         context.permanentSlots = policy.settings.permanentSlots
         context.inheritedStandbys = policy.settings.inheritedStandbys
+        context.localParameters = policy.settings.localParameters
         context.promoteTimeout = policy.settings.promoteTimeout
         return context
     }

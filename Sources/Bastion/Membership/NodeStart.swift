@@ -44,6 +44,7 @@ struct NodeStart: Sendable {
         let isTakenOver: Bool = policy.lastAction == .configured && MigrationRecord.load(for: configuration) != nil
         if bootstrapRefusal == nil, !isTakenOver {
             try await FoundingCheck.requireSupported(configuration)
+            try await ParameterCheck.requireValid(configuration: configuration)
             let check: BootstrapCheck = BootstrapCheck(configuration: configuration)
             if let member = try await check.runningMember(at: knownAddresses, ignoresStrangers: policy.lastAction == .forced) {
                 bootstrapRefusal = member.description

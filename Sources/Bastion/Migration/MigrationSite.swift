@@ -1,3 +1,4 @@
+import BackupArchive
 import CLinux
 import ClusterModel
 import ConfigFiles

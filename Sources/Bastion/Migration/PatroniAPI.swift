@@ -43,19 +43,23 @@ struct PatroniAPI: Sendable {
     func set(paused: Bool) async throws(BastionError) {
         let cluster: PatroniCluster = PatroniCluster(try await get(path: "/cluster"))
         if cluster.isPaused != paused {
-            let change: JSONValue = ["pause": paused ? .bool(true) : .null]
-            var request: ClientRequest = ClientRequest(method: "PATCH", path: "/config", body: change.bytes)
-            if let credentials { request.headers = [("Authorization", "Basic " + Data(credentials.revealed.utf8).base64EncodedString())] }
-            do throws(BastionError) { _ = try await send(request, to: own) } catch {
-                throw BastionError(
-                    error.code, error.message, detail: error.detail,
-                    hint: "run `patronictl \(paused ? "pause" : "resume") --wait` yourself, then repeat this step")
-            }
+            try await patch(
+                change: ["pause": paused ? .bool(true) : .null],
+                hint: "run `patronictl \(paused ? "pause" : "resume") --wait` yourself, then repeat this step")
         }
         for member in cluster.members {
             try await Polling.wait(for: "Patroni on \(member.name) to \(paused ? "pause" : "resume")") { () async throws(BastionError) in
                 (try await status(of: member)["pause"]?.isOn == true) == paused
             }
+        }
+    }
+
+    /// Changes the dynamic configuration.
+    func patch(change: JSONValue, hint: String) async throws(BastionError) {
+        var request: ClientRequest = ClientRequest(method: "PATCH", path: "/config", body: change.bytes)
+        if let credentials { request.headers = [("Authorization", "Basic " + Data(credentials.revealed.utf8).base64EncodedString())] }
+        do throws(BastionError) { _ = try await send(request, to: own) } catch {
+            throw BastionError(error.code, error.message, detail: error.detail, hint: hint)
         }
     }
 

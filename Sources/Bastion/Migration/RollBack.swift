@@ -1,8 +1,11 @@
+import BackupArchive
 import ClusterModel
 import ConfigFiles
+import FailoverCore
 import Glibc
 import NodeCore
 import PostgresControl
+import RaftIO
 
 /// Gives one node back to a paused Patroni (decision 0056). Every step can be repeated.
 ///
@@ -56,16 +59,33 @@ struct RollBack {
         }
         let files: PatroniFiles = site.files(configFile: configFile)
         if try files.holdsStandbyNames {
-            var standbys: [String] = []
-            try await Polling.wait(for: "Patroni to choose a synchronous standby") { () async throws(BastionError) in
-                standbys = try await site.patroni().cluster.members.filter(\.isSynchronous).map(\.name)
-                return !standbys.isEmpty || !source.isSynchronous
-            }
-            try await site.asServiceUser { () throws(BastionError) in try files.releaseStandbyNames(to: standbys) }
+            try await renewSynchronousStandbys(source: source, configFile: configFile)
+            try await site.asServiceUser { () throws(BastionError) in try files.releaseStandbyNames() }
         }
         guard !keepsPause else { return "Patroni manages the cluster, and stays paused" }
         try await PatroniAPI(local: source.local).set(paused: false)
         return "Patroni manages the cluster, with automatic failover"
+    }
+
+    /// Safety: after its restart, Patroni 3.0 believes its store that it has a synchronous standby, but leaves the setting out of every
+    /// `postgresql.conf` that it writes. Turning its mode off and on makes it choose anew. The held names are in force meanwhile.
+    private func renewSynchronousStandbys(source: PatroniSource, configFile: String) async throws(BastionError) {
+        let api: PatroniAPI = try PatroniAPI(local: source.local)
+        let hint: String = "let this node change Patroni's configuration (restapi.allowlist), then repeat this step"
+        try await api.patch(change: ["synchronous_mode": .bool(false)], hint: hint)
+        try await waitForStandbys(areChosen: false, configFile: configFile)
+        try await api.patch(change: ["synchronous_mode": source.usesQuorumCommit ? .string("quorum") : .bool(true)], hint: hint)
+        try await waitForStandbys(areChosen: true, configFile: configFile)
+    }
+
+    private func waitForStandbys(areChosen: Bool, configFile: String) async throws(BastionError) {
+        let subject: String = "Patroni to \(areChosen ? "choose" : "forget") its synchronous standbys"
+        try await Polling.wait(for: subject) { () async throws(BastionError) in
+            guard let text = TextFiles.read(configFile) else { return false }
+            let isWritten: Bool = text.split(separator: "\n").contains { $0.hasPrefix("synchronous_standby_names") }
+            let isStored: Bool = try await site.patroni().cluster.members.contains(where: \.isSynchronous)
+            return isWritten == areChosen && isStored == areChosen
+        }
     }
 
     // MARK: Leaving the cluster

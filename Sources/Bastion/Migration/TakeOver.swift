@@ -114,6 +114,8 @@ struct TakeOver {
     }
 
     private func localObstacles(source: PatroniSource, cluster: PatroniCluster) async throws(BastionError) -> [String] {
+        try await site.asServiceUser { () async throws(BastionError) in try await ParameterCheck.requireValid(configuration: configuration)
+        }
         var found: [String] = []
         let again: String = "write the configuration again with `pgbastion migrate patroni --write --force`"
         if site.hasRaftState { found.append("this node has the state of a pgbastion cluster in \(configuration.raft.dataDirectory)") }

@@ -43,12 +43,17 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var fileTags: NodeTagValues?
     /// The highest end of WAL that the sender of this node's stream spoke of.
     package var upstreamEnd: LSN?
+    /// During a demotion: the other cluster's last answer, and why the last question had none.
+    package var upstream: UpstreamIdentity?
+    package var upstreamError: String?
     /// Another one with each report that says something new; nil from a member that does not count them.
     package var number: UInt64?
     /// The last report of the leader that this node has; for the leader alone.
     package var heard: UInt64?
     /// SE8: appointed, its server confirms no commit before it serves, whoever streams from it. nil from a member that does not keep to that.
     package var acknowledgesWhenServing: Bool?
+    /// Appointed, and `hooks.before_promotion` has not answered yet; the node itself limits that time. nil otherwise.
+    package var awaitsPromotionHook: Bool?
     /// Why the node refuses to become the primary, beginning with the rule; nil: it does not.
     package var unfitToLead: String?
     /// AG26: how the logical slots of the primary stand on this replica; nil: nobody has looked yet, or it is no replica.

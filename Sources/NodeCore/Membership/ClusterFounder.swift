@@ -22,6 +22,7 @@ enum ClusterFounder {
         if let wanted = settings.standbyUpstream, mayFollow(state: state), state.standby?.upstream != wanted {
             return Step(command: .followCluster(wanted), rules: ["D1"])
         }
+        if let command = initialParameters(state: state, settings: settings) { return Step(command: command) }
         let own: NodeRecord? = state.nodes[identity.name]
         let isCurrent: Bool =
             own?.memberID == identity.memberID && own?.host == identity.host
@@ -33,8 +34,17 @@ enum ClusterFounder {
         return Step(command: .registerNode(record), isUpdate: own != nil)
     }
 
-    /// The configuration file only proposes: a cluster that has or had a primary of its own follows no other.
+    /// Committed before the first node is registered, so that its server has them from its first start.
+    private static func initialParameters(state: ClusterState, settings: PolicySettings) -> ClusterCommand? {
+        guard state.nodes.isEmpty, state.postgresParameters == nil, !settings.initialParameters.isEmpty,
+            settings.initialParameters.keys.allSatisfy({ state.refusal(ofSetting: $0) == nil })
+        else { return nil }
+        return .patchPostgresParameters(expectedVersion: 0, set: settings.initialParameters, unset: [])
+    }
+
+    /// The configuration file only proposes, and not to a cluster that has or had a primary of its own.
     private static func mayFollow(state: ClusterState) -> Bool {
-        state.operation == nil && (state.isStandby || (state.standby == nil && state.primary == nil && state.lastToken == .never))
+        guard state.operation == nil, !state.isDemoted else { return false }
+        return state.isStandby || (state.standby == nil && state.primary == nil && state.lastToken == .never)
     }
 }

@@ -113,14 +113,7 @@ package struct PatroniFiles: Sendable {
     }
 
     /// Leaves `synchronous_standby_names` to Patroni.
-    ///
-    /// - Parameter standbys: Those that Patroni counts as synchronous. Version 3.0 does not write them again after its own restart.
-    package func releaseStandbyNames(to standbys: [String]) throws(BastionError) {
-        let written: String = try DurableFiles.read(layout.configFile) ?? ""
-        if !standbys.isEmpty, AutoConfiguration.overridden(written, managed: [Self.standbyNames]).isEmpty {
-            let names: String = "\(standbys.count) (\(standbys.map(ServerWorker.identifier).joined(separator: ",")))"
-            try append(line: "\(Self.standbyNames) = \(SettingsFile.quoted(names))", to: layout.configFile)
-        }
+    package func releaseStandbyNames() throws(BastionError) {
         try deleteLines(in: baseFile) { $0.hasSuffix(Self.holdMark) }
         reload()
     }
