@@ -9,7 +9,7 @@ enum Probes {
     private static let leaderProbes: [Route] =
         probes(["/", "/primary", "/master", "/read-write"]) { $0.cluster.isPrimary }
         + probes(["/leader"]) { $0.isLeader }
-        + probes(["/standby-leader", "/standby_leader"]) { $0.cluster.isStandbyLeader }
+        + probes(["/standby-leader"]) { $0.cluster.isStandbyLeader }
 
     private static let readProbes: [Route] = [
         tagged(["/replica"]) { $0.isReplica },

@@ -39,7 +39,8 @@ struct PatroniView: Sendable {
 
     func synchronousRole(of node: NodeView) -> SynchronousRole? {
         guard node.name != view.primary?.name else { return nil }
-        if let named = view.synchronous.namedStandbys { return named.contains(node.name) ? .named : nil }
+        // Without a Raft leader this node may not know that the standby has been replaced.
+        if let named = view.synchronous.namedStandbys { return named.contains(node.name) && view.raft.leader != nil ? .named : nil }
         return view.synchronous.members.contains(node.name) ? .quorum : nil
     }
 
