@@ -10,7 +10,7 @@ import Testing
     @Test func `every tag is read, and one that is not written says nothing`() throws {
         let all = [
             "nofailover: true", "failover_priority: 0", "nosync: false", "sync_priority: 50", "noloadbalance: true", "clonefrom: true",
-            "replicatefrom: node2",
+            "replicatefrom: node2", "nostream: false",
         ]
         let tags = try loaded(file(all.joined(separator: ", "))).configuration.node.tags
         #expect(tags.text == all.map { $0.replacing(": ", with: "=") }.joined(separator: " "))
@@ -27,6 +27,16 @@ import Testing
         let warnings = try loaded(file("nofailover: false, failover_priority: 0")).warnings.map(\.description)
         #expect(warnings.contains { $0.contains("nofailover counts") })
         #expect(try loaded(file("nofailover: true, failover_priority: 0")).warnings.allSatisfy { !$0.description.contains("contradict") })
+    }
+
+    @Test func `custom tags are texts under names of their own`() throws {
+        let tags = try loaded(file("custom: {rack: 7, dc: east}")).configuration.node.tags
+        #expect(tags.text == "dc=east rack=7")
+        #expect(try loaded(file("custom: {}")).configuration.node.tags == NodeTagValues())
+        #expect(errors(file("custom: {nosync: true}")).first?.contains("set node.tags.nosync") == true)
+        #expect(errors(file("custom: {a b: c}")).first?.contains("not the name of a tag") == true)
+        #expect(errors(file("custom: {dc: [a]}")).first?.contains("a single value") == true)
+        #expect(errors(file("custom: east")).first?.contains("must be a mapping") == true)
     }
 
     @Test func `a reload takes them over`() throws {

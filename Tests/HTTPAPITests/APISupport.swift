@@ -14,6 +14,7 @@ struct TestAPI {
     init(
         _ gateway: RecordedGateway = RecordedGateway(ExampleCluster.healthy), token: String? = "s3cret",
         named: [AccessControl.NamedToken] = [], protectReads: Bool = false, now: @escaping @Sendable () -> Double = { 0 },
+        patroniCompatibility: Bool? = nil,
         reload: @escaping @Sendable () async throws(BastionError) -> APINode.ReloadOutcome = {
             () throws(BastionError) in
             APINode.ReloadOutcome(applied: ["log.level"], needsRestart: ["api.port"])
@@ -24,8 +25,9 @@ struct TestAPI {
         let access = AccessControl(
             token: { token.map { Array($0.utf8) } }, named: { named }, protectReads: { protectReads }, changes: RateLimiter(now: now),
             failures: RateLimiter(now: now))
-        router = APIRouter(
-            node: testNode(gateway, reload: reload), access: access, logger: Logger(label: "test") { _ in log })
+        var node = testNode(gateway, reload: reload)
+        node.patroniCompatibility = { patroniCompatibility }
+        router = APIRouter(node: node, access: access, logger: Logger(label: "test") { _ in log })
     }
 
     func send(

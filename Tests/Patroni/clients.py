@@ -173,7 +173,8 @@ def switchover(cluster, clients):
 
 def standby_cluster(cluster, clients):
     node = clients.nodes[3]
-    node.configuration.write_text(node.configuration.read_text() + f"standby_cluster: {{host: 127.0.0.1, port: {cluster.primary().port}}}\n")
+    section = f"standby_cluster: {{host: 127.0.0.1, port: {cluster.primary().port}}}\n"
+    node.configuration.write_text(node.configuration.read_text() + section)
     (node.state / "postgresql").mkdir(mode=0o700)
     shutil.copy(cluster.primary().state / "postgresql/secrets.json", node.state / "postgresql")
     node.start()
