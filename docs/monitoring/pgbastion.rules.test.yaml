@@ -530,8 +530,8 @@ tests:
               cluster: main
               severity: warning
             exp_annotations:
-              summary: "Commits in cluster main wait for no replica"
-              description: "No replica is fit to confirm commits; a failover now may lose the latest ones."
+              summary: "Commits in cluster main wait for too few replicas"
+              description: "Fewer replicas confirm commits than configured; if none does, a failover may lose the latest ones."
 
   - name: "PGBastionSynchronousDegraded 2: quiet"
     interval: 1m

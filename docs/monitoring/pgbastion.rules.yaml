@@ -173,8 +173,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Commits in cluster {{ $labels.cluster }} wait for no replica"
-          description: "No replica is fit to confirm commits; a failover now may lose the latest ones."
+          summary: "Commits in cluster {{ $labels.cluster }} wait for too few replicas"
+          description: "Fewer replicas confirm commits than configured; if none does, a failover may lose the latest ones."
 
   - name: pgbastion-node
     rules:
