@@ -32,7 +32,10 @@ extension NodeAgent {
 
 extension AgentContext {
     /// The archive may have what the primary has not.
-    var restoresWAL: Bool { state.postgresParameters?.values["restore_command"].map { !$0.isEmpty } ?? (facts?.restoresWAL == true) }
+    var restoresWAL: Bool {
+        let command: String? = localParameters["restore_command"] ?? state.postgresParameters?.values["restore_command"]
+        return command.map { !$0.isEmpty } ?? (facts?.restoresWAL == true)
+    }
 
     /// SE7: as long as a rule names this node, commits wait for it, so it goes on streaming.
     var usesArchiveOnly: Bool {
