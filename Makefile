@@ -38,7 +38,8 @@ BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev 
 PACKAGES = $(BUILD_PACKAGES) postgresql postgresql-contrib pgbackrest \
 	jq curl procps iproute2 iputils-ping tcpdump util-linux openssl \
 	zsh fish groff-base prometheus chromium python3 python3-venv openssh-server openssh-client netcat-openbsd iptables \
-	lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg
+	lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg \
+	patroni python3-etcd etcd-server haproxy
 # What `make test-clients` needs besides. It unpacks Debian's node-pg into .build/clients.
 CLIENT_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-java libhikaricp-java libslf4j-java
 # What `make test-deb` needs besides: it installs packages on machines of its own.
@@ -55,7 +56,8 @@ RESULTS = .build/packages
 RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld
 
 .PHONY: help begin setup build program tests demo test lint format docs simulate mutations fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
-	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-clients test-recovery lab-package
+	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-clients test-recovery lab-package \
+	test-migration
 
 help:
 	@echo "make setup      install the Debian packages that are missing"
@@ -74,6 +76,7 @@ help:
 	@echo "make guide      compatibility: every bash block of ../shared/operations-guide.md, if that file exists (as root)"
 	@echo "make chaos      random faults on three machines under load, each healed within a minute: MINUTES=10, SEED=n (as root)"
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
+	@echo "make test-migration  from real Patroni to pgbastion and back, under write load: FILTER=regex (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
 	@echo "make test-clients  five drivers through SWITCHOVERS=50 and daemon restarts, session state, access rules, PgBouncer: PARTS=\"state\", SEED=n"
@@ -86,8 +89,8 @@ help:
 	@echo "make clean      remove what was built"
 
 # Idempotent, and silent when nothing is missing. Debian would create and start a cluster of its own on port 5432
-# when PostgreSQL is installed: it is told not to before that happens. Prometheus, sshd, PgBouncer and Barman are for tests only: no
-# service or cron job is left.
+# when PostgreSQL is installed: it is told not to before that happens. Prometheus, sshd, PgBouncer, Barman, Patroni, etcd and HAProxy are for
+# tests only: no service or cron job is left.
 setup:
 	@missing=""; \
 	for package in $(PACKAGES); do \
@@ -112,6 +115,9 @@ setup:
 	case "$$missing " in *" pgbouncer "*) \
 		[ ! -d /run/systemd/system ] || $(AS_ROOT) systemctl disable -q --now pgbouncer;; \
 	esac; \
+	for service in $$missing; do case $$service in patroni|etcd-server|haproxy) \
+		[ ! -d /run/systemd/system ] || $(AS_ROOT) systemctl disable -q --now $${service%-server};; \
+	esac; done; \
 	case "$$missing " in *" barman "*) $(AS_ROOT) rm -f /etc/cron.d/barman;; esac; \
 	exit $$status
 
@@ -196,6 +202,11 @@ test-recovery: setup program
 	@$(MAKE) --no-print-directory lab-package
 	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
 
+# One lab at a time: the tests measure how long commits pause.
+test-migration: setup program
+	@$(MAKE) --no-print-directory lab-package
+	@Tests/run.sh "migration from Patroni" $(RUN_RECOVERY) '^migration\..*$(FILTER)'
+
 # The package that the lab installs: fast instead of small.
 lab-package:
 	@rm -rf $(LAB_PACKAGE)
@@ -278,7 +289,7 @@ runbooks: setup program
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --coverage --strict
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --on sandbox --report markdown=-
 	@$(MAKE) --no-print-directory lab-package
-	$(RUN_RECOVERY) --jobs $(JOBS) '^(runbooks|upgrades)\.' | Tests/Recovery/runbook_table.py
+	$(RUN_RECOVERY) --jobs $(JOBS) '^(runbooks|upgrades)\.|^migration\.page' | Tests/Recovery/runbook_table.py
 
 # Outages as a client sees them, against the limits of the product.
 bench: setup program

@@ -57,6 +57,7 @@ package enum ConfigurationSchema {
         // A plain scalar is read as text, whatever a YAML parser makes of it.
         case .text: ["type": .array(["string", "number", "boolean"])]
         case .flag: ["type": "boolean"]
+        case .customTags: ["type": .array(["object", "null"]), "additionalProperties": Self.form(.text)]
         case .constantFlag(let only): ["const": .bool(only)]
         case .integer(let range): number("integer", range)
         case .number(let range): number("number", range)
@@ -68,6 +69,7 @@ package enum ConfigurationSchema {
         // What a YAML parser takes for a number (`name: 1`) is a text here.
         case .pattern(let expression): ["type": .array(["string", "number"]), "pattern": .string(expression)]
         case .method: method
+        case .settings: ["type": "object", "additionalProperties": ["type": .array(["string", "number", "boolean"])]]
         }
     }
 
@@ -98,7 +100,9 @@ extension ValueForm {
     fileprivate func typed(_ text: String) -> JSONValue? {
         switch self {
         case .flag, .constantFlag: .bool(text == "true")
+        case .customTags: nil
         case .integer, .number: Int(text).map { .integer($0) }
+        case .settings: nil
         case .size, .rate: Int(text).map { .integer($0) } ?? .string(text)
         case .text, .duration, .choice, .pattern, .method: .string(text)
         }

@@ -13,6 +13,8 @@ extension BastionNode {
         context.requiresWatchdog = policy.settings.requiresWatchdog
         context.promotion = promotionPermission
         context.permanentSlots = policy.settings.permanentSlots
+        context.inheritedStandbys = policy.settings.inheritedStandbys
+        context.localParameters = policy.settings.localParameters
         context.promoteTimeout = policy.settings.promoteTimeout
         return context
     }

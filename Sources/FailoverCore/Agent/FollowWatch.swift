@@ -40,7 +40,7 @@ struct FollowWatch: Sendable {
 
     mutating func observe(_ c: AgentContext) {
         // A receiver whose WAL is gone says `streaming` for a moment each time it tries.
-        streamingSince = c.server?.receiver?.status == "streaming" ? streamingSince ?? c.now : nil
+        streamingSince = c.server?.receiver?.status == "streaming" || c.isReplayingArchive ? streamingSince ?? c.now : nil
         let streams = streamingSince.map { c.now.since($0) >= .seconds(1) } ?? false
         let isExpected = c.state.isStandby || c.state.primary.map { $0.phase == .serving && $0.node != c.me } ?? false
         since = isExpected && !streams ? since ?? c.now : nil
@@ -174,7 +174,10 @@ struct RestorePause: Sendable {
     private var failures = 0
 
     mutating func pause(after job: JobProgress) -> Duration {
-        guard job.kind == "restore" else { return .milliseconds(500) }
+        job.kind == "restore" ? nextPause() : .milliseconds(500)
+    }
+
+    mutating func nextPause() -> Duration {
         failures += 1
         return .seconds(min(3600, 10 << min(failures - 1, 10)))
     }

@@ -54,14 +54,30 @@ package struct FailoverPolicy: Sendable {
     private mutating func replaceLostSwitchover(
         _ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision
     ) -> Bool {
-        guard operation.kind == .switchover, operation.phase != .promote, operation.phase != .settle,
+        guard operation.kind.stopsPrimary, operation.phase != .promote, operation.phase != .settle,
             let primary = c.state.primary, primary.phase == .serving, c.state.paused == nil
         else { return false }
         let incarnation = c.fresh(primary.node)?.guardStatus?.incarnation
         let isGuardNew = incarnation != nil && incarnation != primary.guardIncarnation
         guard isGuardNew || c.ledger.hasExpired(primary.token, state: c.state, now: c.now) else { return false }
-        startFailover(c, &d, ["DE2", "LE8"], "the primary \"\(primary.node)\" was lost during the switchover")
+        let name: String = operation.kind == .switchover ? "switchover" : "demotion"
+        startFailover(c, &d, ["DE2", "LE8"], "the primary \"\(primary.node)\" was lost during the \(name)")
         return true
+    }
+
+    // MARK: Steps of a switchover or demotion
+
+    func advance(
+        _ operation: OperationRecord, _ to: OperationRecord.Phase, _ detail: String, _ d: inout PolicyDecision
+    ) {
+        d.propose(.advanceOperation(id: operation.id, from: operation.phase, to: to, detail: detail), ["D37"])
+    }
+
+    func finish(
+        _ operation: OperationRecord, _ result: OperationRecord.Result, _ message: String, _ c: PolicyContext,
+        _ d: inout PolicyDecision
+    ) {
+        d.propose(.finishOperation(id: operation.id, result: result, message: message), ["D40"])
     }
 
     // MARK: DE8

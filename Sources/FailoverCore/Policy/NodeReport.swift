@@ -43,18 +43,25 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var fileTags: NodeTagValues?
     /// The highest end of WAL that the sender of this node's stream spoke of.
     package var upstreamEnd: LSN?
+    /// During a demotion: the other cluster's last answer, and why the last question had none.
+    package var upstream: UpstreamIdentity?
+    package var upstreamError: String?
     /// Another one with each report that says something new; nil from a member that does not count them.
     package var number: UInt64?
     /// The last report of the leader that this node has; for the leader alone.
     package var heard: UInt64?
     /// SE8: appointed, its server confirms no commit before it serves, whoever streams from it. nil from a member that does not keep to that.
     package var acknowledgesWhenServing: Bool?
+    /// Appointed, and `hooks.before_promotion` has not answered yet; the node itself limits that time. nil otherwise.
+    package var awaitsPromotionHook: Bool?
     /// Why the node refuses to become the primary, beginning with the rule; nil: it does not.
     package var unfitToLead: String?
     /// AG26: how the logical slots of the primary stand on this replica; nil: nobody has looked yet, or it is no replica.
     package var slotCopies: [SlotCopy]?
     /// The primary under which they were looked at.
     package var slotsUnder: FencingToken?
+    /// Its server runs on the WAL archive alone, as the tag `nostream` asks; nil otherwise.
+    package var isReplayingArchive: Bool?
     /// PX14; nil from a member that does not say.
     package var proxy: ProxyReport?
 
@@ -82,6 +89,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var isStreaming: Bool {
         facts?.server?.isInRecovery == true && facts?.server?.receiver?.status == "streaming"
     }
+    /// Gets WAL in the way that its tags ask for.
+    package var isFollowing: Bool { isStreaming || isReplayingArchive == true }
     /// The position of its data as far as it is known without asking again.
     package var position: WALPosition? {
         facts?.server?.end ?? stopped?.end

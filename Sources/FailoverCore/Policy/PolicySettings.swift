@@ -13,6 +13,10 @@ package struct PolicySettings: Sendable, Hashable {
     package var degradeAfter: Duration = .seconds(3)
     /// `synchronous.mode` of this node's file, a proposal for the cluster; nil: `quorum` once two replicas are ready.
     package var synchronousMode: SynchronousMode?
+    /// `synchronous.node_count` of this node's file, a proposal for the cluster; nil: the cluster keeps the one it has.
+    package var synchronousNodeCount: Int?
+    /// `synchronous.named_standbys`: the synchronous set has no more members than a commit waits for.
+    package var namesStandbys: Bool = false
     package var onPostmasterCrash = CrashPolicy.auto
     /// `failover.primary_lease` of this node's file; nil: the cluster keeps the one it has.
     package var leaseMilliseconds: Int64?
@@ -29,6 +33,12 @@ package struct PolicySettings: Sendable, Hashable {
     package var asksBeforePromotion = false
     /// `postgresql.permanent_slots`.
     package var permanentSlots: [PermanentSlot] = []
+    /// Set while this node is being taken over from another HA manager that replicated synchronously.
+    package var inheritedStandbys: InheritedStandbys?
+    /// `postgresql.parameters`: the managed settings of a cluster that this node creates.
+    package var initialParameters: [String: String] = [:]
+    /// `postgresql.local_parameters`.
+    package var localParameters: [String: String] = [:]
 
     // Limits that are not configurable.
     /// DE3: for how long every witness must say that the server hangs.
@@ -57,6 +67,8 @@ package struct PolicySettings: Sendable, Hashable {
     /// D39: fast stop, then the backends are terminated.
     package var stopTimeout: Duration = .seconds(5)
     package var receiveTimeout: Duration = .seconds(2)
+    /// A demotion waits this much longer than `stopTimeout` for the other cluster to confirm the last record.
+    package var upstreamTimeout: Duration = .seconds(5)
     package var settleTimeout: Duration = .seconds(30)
     /// Decision 0009: exactly one data node for this long makes the lease endless.
     package var soleAfter: Duration = .seconds(30)

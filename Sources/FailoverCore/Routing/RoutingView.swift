@@ -40,6 +40,8 @@ package struct RoutingView: Sendable {
         }
         if state.isStandby, let upstream = state.standby?.upstream {
             table.withoutPrimary = .refuse("this cluster follows another one and takes no writes; they belong to \(upstream.address)")
+            // Without an epoch, a proxy that knew the last primary would hold sessions for its successor.
+            if state.isDemoted { table.epoch = state.lastToken }
         }
         guard let primary = state.primary else {
             if state.barrier != nil { table.withoutPrimary = .refuse("the cluster was restored, and no primary serves yet") }
@@ -85,6 +87,8 @@ package struct RoutingView: Sendable {
         if node.name == state.primary?.node { return "primary" }
         if node.drained { return "drained" }
         if node.tags.noloadbalance { return "tagged noloadbalance" }
+        // Its lag in bytes says nothing about the age of its data: a segment may take hours to fill.
+        if state.isTaggedNostream(node.name) { return "tagged nostream" }
         guard let timed = reports[node.name] else { return "no report yet" }
         guard now.since(timed.at) <= .seconds(2) else { return "silent" }
         guard timed.report.isStreaming else { return "not streaming" }

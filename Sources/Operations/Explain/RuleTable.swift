@@ -40,6 +40,7 @@ package enum RuleTable {
         replica.caught_up the replica streams and is not further behind than allowed
         no_long_transaction no transaction runs for longer than allowed
         no_base_backup no base backup is running
+        no_logical_slots the primary has no logical slot
         replay_running replay is not paused on the replica
         replica.has_logical_slots the consumers of the primary's logical slots go on when the replica takes over
         replica.can_take_over the replica's readiness check finds nothing against a promotion
@@ -52,10 +53,11 @@ package enum RuleTable {
         peer.caught_up the member has caught up
         peer.is_voter the member is a voter
         successor.left another node may take over from the primary
+        synchronous.replicas_left in mode strict, as many replicas remain as synchronous.node_count asks for
         replicatefrom.possible the node to stream from has data and does not itself follow this one
         members.upgraded every member's program can read the change
         slot.inactive nobody streams from the slot
         slot.unused no member of the cluster needs the slot
-        pgconfig.allowed the setting runs no program and does not belong to pgbastion
+        pgconfig.allowed the setting runs no program, and belongs neither to one node nor to pgbastion
         """
 }

@@ -9,6 +9,10 @@ struct SettingsFile: Sendable {
 
     static let fingerprintSetting = "pgbastion.settings"
     static let restoreSetting = "pgbastion.restore_command"
+    /// Tells a node of this cluster from one of another with the same data, under whatever address it is reached.
+    static let memberSetting = "pgbastion.member"
+    /// The node's own `unix_socket_directories`, which the command line of the next start takes from here.
+    static let socketsSetting = "pgbastion.socket_directories"
     /// A name that no standby has: commits wait as long as it is set.
     static let placeholder = "pgbastion_placeholder"
 
@@ -17,12 +21,15 @@ struct SettingsFile: Sendable {
         var all = version.streamSettings.merging(own) { stream, _ in stream }
         let restore = managed.parameters["restore_command"] ?? input.methodRestoreCommand
         all["restore_command"] = managed.usesArchive == true && version.restoreCommandIsReloadable ? restore ?? "" : ""
+        // Without an upstream, PostgreSQL runs the command at this interval for as long as it waits for the next segment.
+        if managed.usesArchive == true, managed.upstream == nil { all["wal_retrieve_retry_interval"] = "5s" }
         // What it is when it is needed.
         if let restore { all[SettingsFile.restoreSetting] = restore }
         // The command line says so as well; a server that was adopted has another one until its next start (DE10).
         all["restart_after_crash"] = "off"
         for (name, value) in version.slotSizeLimit { all[name] = value }
         for (name, value) in managed.parameters where SettingsFile.mayManage(name) { all[name] = value }
+        all[SettingsFile.socketsSetting] = managed.parameters["unix_socket_directories"]
         all.merge(SlotSettings.carrying(managed, version)) { _, own in own }
         all["primary_conninfo"] = managed.upstream.map { ConnectionText.upstream($0, managed, input, version) } ?? ""
         all["primary_slot_name"] = managed.upstream == nil ? "" : managed.slot ?? ""
@@ -91,8 +98,10 @@ enum ConnectionText {
                 ("connect_timeout", "3"), ("keepalives", "1"), ("keepalives_idle", "3"), ("keepalives_interval", "1"),
                 ("keepalives_count", "3"), ("tcp_user_timeout", "3000"),
             ] + security(endpoint, input) + extra
-        return pairs.map { "\($0.0)=\(quoted($0.1))" }.joined(separator: " ")
+        return text(pairs)
     }
+
+    static func text(_ pairs: [(String, String)]) -> String { pairs.map { "\($0.0)=\(quoted($0.1))" }.joined(separator: " ") }
 
     /// AG24: with channel binding a server proves that it knows the password and that nobody stands in between, whatever certificate
     /// it has. Files in the home directory of the user would have a say otherwise, or fail the connection.

@@ -1,0 +1,146 @@
+"""From real Patroni to pgbastion and back, under write load: no lost row, one primary, no restart, no gap above 2 s."""
+
+import json
+import os
+
+from Lab import expect, pages, short, wait
+from patroni_cluster import ACCESS_RULES, DATA, REPLICATION_PASSWORD, PatroniCluster
+from runbook_runs import KILL_LOOP, last_run, report
+
+PAGE = "docs/migrating-from-patroni.md"
+RUNBOOK = "migrate-from-patroni"
+# Kills the runner as soon as a remote operation of $step has begun.
+KILL_AT_STEP = r"""
+runs=/var/lib/pgbastion/runs
+before=$(ls $runs 2>/dev/null)
+pgbastion runbook run migrate-from-patroni --ssh --yes &
+until run=$(ls $runs 2>/dev/null | grep -vxF "$before") && grep -qs "\"remote\.$step" $runs/$run/journal.jsonl; do
+    kill -0 $! || exit 1
+    sleep 0.02
+done
+sleep 0.$((RANDOM % 10))
+kill -KILL $!
+"""
+
+
+def start(lab, **options):
+    cluster = PatroniCluster(lab, **options)
+    if lease := os.environ.get("LAB_LEASE"):
+        cluster.leader.run(f"pgbastion migrate patroni --write --set failover.primary_lease={lease}")
+    return cluster
+
+
+def follow(lab, heading, status=0):
+    """Types the blocks of a section verbatim, and leaves the run waiting at its manual step."""
+    output = ""
+    for block in pages.blocks(PAGE, heading):
+        for name in block.machines:
+            typed = lab[name].type(f"set -e\n{block.text}", timeout=600, check=False, answers={r"Is verify done.*\] $": "later"})
+            expect(typed.status == status, f"exit status {typed.status} on {name}: {block.text}\n{typed}")
+            output += typed
+    return output
+
+
+def migrate(lab):
+    output = follow(lab, "Migrate", status=7)
+    expect("--ack verify" in output, f"the run does not wait at the step verify:\n{output}")
+    return output
+
+
+def finish(lab, cluster, label):
+    output = follow(lab, "Finish")
+    expect(report(cluster.leader, RUNBOOK) == 1, "more than the verification was left to the operator")
+    cluster.verify_migrated(label)
+    return output
+
+
+@short
+def test_page(lab):
+    cluster = start(lab)
+    output = follow(lab, "Read the report") + migrate(lab) + finish(lab, cluster, "migration")
+    secrets = ("super-secret", "rest-secret", REPLICATION_PASSWORD)
+    texts = [output, *(node.read("/etc/pgbastion/pgbastion.yaml") + node.journal("--unit=pgbastion") for node in cluster.nodes)]
+    expect(not any(secret in text for secret in secrets for text in texts), "a password was printed, logged or written")
+    refused = cluster.leader.run("pgbastion migrate step roll-back --yes", check=False)
+    expect(refused.status == 3, "a finished migration was rolled back")
+
+
+def test_rollback_then_migration_and_failover(lab):
+    cluster = start(lab)
+    node1, node2, node3 = cluster.nodes
+    migrate(lab)
+    follow(lab, "Roll back", status=1)
+    expect(last_run(node1, RUNBOOK)[1][-1]["status"] == "rolled_back", "the run is not rolled back")
+    cluster.verify_rolled_back("migration and rollback")
+    migrate(lab)
+    finish(lab, cluster, "second migration")
+    node1.power_off()
+    wait("a new primary", 120, lambda: lab.primary() in (node2, node3))
+    node1.power_on()
+    lab.wait_healthy(cluster.nodes)
+    expect(node1.run("systemctl is-active patroni", check=False).status != 0, "Patroni started at boot")
+
+
+def test_killed_in_every_step(lab):
+    """Also: names that are no DNS labels, two strict standbys, and no rule that admits the daemon."""
+    dynamic = {"synchronous_mode_strict": True, "synchronous_node_count": 2}
+    cluster = start(lab, names=("Pg_1.dc", "pg_2", "PG-3.dc"), dynamic=dynamic)
+    change = json.dumps({"postgresql": {"pg_hba": ACCESS_RULES}})
+    cluster.leader.run(f"curl -sf -u admin:rest-secret -X PATCH -d '{change}' http://localhost:8008/config >/dev/null")
+    wait("the peer rule is gone", 60, lambda: not any("peer" in node.read(f"{DATA}/pg_hba.conf") for node in cluster.nodes))
+    variables = f"name={RUNBOOK} arguments={RUNBOOK} options='--ssh --yes' program=pgbastion"
+    output = cluster.leader.run(variables + KILL_LOOP, timeout=1200, check=False)
+    expect(output.count("killed; continuing") >= 8, f"the runner was not killed:\n{output}")
+    # Killed in the step verify, it may not have waited there yet.
+    held = cluster.leader.run(f"pgbastion runbook resume {last_run(cluster.leader, RUNBOOK)[0]} --ssh --yes", check=False, timeout=600)
+    expect(held.status == 7 and "--ack verify" in held, f"the run does not wait at the step verify:\n{held}")
+    follow(lab, "Finish")
+    cluster.verify_migrated("migration, killed in every step")
+
+
+def test_rollback_from_every_step(lab):
+    cluster = start(lab)
+    for step in ("check-replica", "pause-patroni", "take-over-primary", "take-over-replica/node2", "take-over-replica/node3"):
+        cluster.leader.run(f"step={step}" + KILL_AT_STEP, timeout=600)
+        follow(lab, "Roll back", status=1)
+        expect(last_run(cluster.leader, RUNBOOK)[1][-1]["status"] == "rolled_back", f"the run is not rolled back from {step}")
+        cluster.verify_rolled_back(f"rollback from {step}")
+
+
+def test_steps_by_hand(lab):
+    """Without synchronous replication. Steps out of order are refused, and a rollback is possible after a switchover."""
+    cluster = start(lab, dynamic={"synchronous_mode": False})
+    node1, node2, node3 = cluster.nodes
+
+    def step(node, name, refusal=None):
+        output = node.run(f"pgbastion migrate step {name} --yes", check=not refusal)
+        expect(not refusal or (output.status == 3 and refusal in output), f"{name} on {node.name} is not refused:\n{output}")
+
+    node1.run("test -e /etc/pgbastion/pgbastion.yaml || pgbastion migrate patroni --write")
+    expect(node1.run("pgbastion migrate patroni --write", check=False).status == 3, "an existing file was replaced")
+    for node in (node2, node3):
+        node.run("pgbastion migrate patroni --write --token-file -", stdin=node1.read("/etc/pgbastion/api-token"))
+    for node in (node1, node2):
+        for command in ("doctor --pre", "serve"):
+            refused = node.run(f"timeout 30 pgbastion {command}", user="postgres", check=False)
+            expect(refused.status != 0 and "Patroni (PID" in refused, f"`{command}` ignores Patroni:\n{refused}")
+    step(node1, "take-over", refusal="is not paused")
+    step(node1, "pause")
+    step(node2, "take-over", refusal="on the primary first")
+    step(node1, "take-over")
+    step(node2, "resume", refusal="is not Patroni's leader")
+    step(node2, "take-over")
+    step(node1, "finish", refusal="node3 has not been taken over")
+    step(node3, "take-over")
+    step(node3, "roll-back", refusal="is still managed by pgbastion")
+    cluster.traffic.verify("steps by hand", is_synchronous=False)
+    cluster.verify_unchanged()
+    expect(node1.sql("SHOW synchronous_standby_names") == "", "synchronous replication was turned on")
+    node1.run("pgbastion switchover --to node2 --yes && pgbastion wait healthy")
+    cluster.leader = lab.primary()
+    expect(cluster.leader in (node2, node3), "the primary has not changed")
+    for node in (cluster.leader, *(node for node in cluster.nodes if node is not cluster.leader)):
+        step(node, "roll-back")
+    step(cluster.leader, "resume")
+    cluster.wait_managed()
+    cluster.verify_only_patroni()
