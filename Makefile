@@ -10,6 +10,8 @@ EXAMPLES ?= 20
 MINUTES ?= 10
 # Major versions of PostgreSQL for `make test-postgres`; `make test` looks at the newest one beside Debian's.
 VERSIONS ?= 14 15 16 17 18
+UPGRADES ?= 14:18 15:17
+MEGABYTES ?= 1024
 # Of `make test-slots`; `make test-clients` takes 50 unless SWITCHOVERS is given.
 SWITCHOVERS ?= 100
 KILLS ?= 30
@@ -55,7 +57,7 @@ RESULTS = .build/packages
 RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld
 
 .PHONY: help begin setup build program tests demo test lint format docs simulate mutations fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
-	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-clients test-recovery lab-package
+	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-major-upgrade test-slots test-clients test-recovery lab-package
 
 help:
 	@echo "make setup      install the Debian packages that are missing"
@@ -75,6 +77,7 @@ help:
 	@echo "make chaos      random faults on three machines under load, each healed within a minute: MINUTES=10, SEED=n (as root)"
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
+	@echo "make test-major-upgrade  pg_upgrade of a cluster under load, with rollbacks and kills: UPGRADES=\"14:18 15:17\", MEGABYTES=1024, PARTS=\"kills\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
 	@echo "make test-clients  five drivers through SWITCHOVERS=50 and daemon restarts, session state, access rules, PgBouncer: PARTS=\"state\", SEED=n"
 	@echo "make test-upgrade-from PROGRAM=path  a cluster of an older program is upgraded node by node under load"
@@ -155,6 +158,8 @@ test-program: lab-package
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/consumers.py $(PROGRAM) 15 $(lastword $(VERSIONS))
+	@Tests/run.sh "a major upgrade from PostgreSQL 15 to $(lastword $(VERSIONS))" \
+		Tests/Postgres/major_upgrade.py --short --parts upgrade $(PROGRAM) 15:$(lastword $(VERSIONS))
 	@Tests/run.sh "clients: TLS, access rules, moved sessions, a daemon restart, in short" Tests/Clients/run.py --short --seed 1 $(PROGRAM)
 	@Tests/run.sh "conformance of the API, in short" bash Tests/Conformance/run.sh $(PROGRAM) 1
 	@Tests/run.sh "the Debian package: contents, manual, quoted commands, lintian" bash Tests/Packages/package.sh $(INSTALL_BUILD)
@@ -209,6 +214,11 @@ test-upgrade-from: setup
 # Debian's servers where they are installed, else those of conda-forge, which stay in .build/postgresql.
 test-postgres: setup program tests
 	@Tests/run.sh "PostgreSQL $(VERSIONS)" Tests/Postgres/versions.py $(PROGRAM) $(VERSIONS)
+
+test-major-upgrade: setup program
+	@$(MAKE) --no-print-directory setup PACKAGES=xfsprogs
+	@Tests/run.sh "major upgrades $(UPGRADES)" $(AS_ROOT) env PATH="$$PATH" \
+		Tests/Postgres/major_upgrade.py --megabytes $(MEGABYTES) $(if $(PARTS),--parts "$(PARTS)") $(PROGRAM) $(UPGRADES)
 
 test-slots: export SWITCHOVERS := $(SWITCHOVERS)
 test-slots: export KILLS := $(KILLS)
@@ -278,7 +288,8 @@ runbooks: setup program
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --coverage --strict
 	$(PROGRAM) runbook test runbooks/tests --dir runbooks --on sandbox --report markdown=-
 	@$(MAKE) --no-print-directory lab-package
-	$(RUN_RECOVERY) --jobs $(JOBS) '^(runbooks|upgrades)\.' | Tests/Recovery/runbook_table.py
+	{ Tests/Postgres/major_upgrade.py --parts runbook $(PROGRAM) 15:$(lastword $(VERSIONS)); \
+		$(RUN_RECOVERY) --jobs $(JOBS) '^(runbooks|upgrades)\.'; } | Tests/Recovery/runbook_table.py
 
 # Outages as a client sees them, against the limits of the product.
 bench: setup program

@@ -61,6 +61,7 @@ package enum ClusterRequest: Sendable, Codable, Hashable {
     case setAccessRules(AccessText?, expectedVersion: UInt64?)
     case enforceAccessRules(Bool)
     case rotateSecrets(RotationStep)
+    case upgradePostgres(PostgresUpgradeRequest)
 }
 
 package enum ReinitializeMethod: String, Sendable, Codable, Hashable, CaseIterable { case auto, rewind, basebackup }

@@ -65,6 +65,10 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var featureLevel: UInt32?
     /// The level that `upgrade finalize` would commit now; nil if it would change nothing or be refused.
     package var availableFeatureLevel: UInt32?
+    /// The last major upgrade of PostgreSQL.
+    package var postgresUpgrade: PostgresUpgrade?
+    /// The node whose data was upgraded by hand and waits to be accepted.
+    package var manuallyUpgradedNode: NodeName?
 
     package init(node: NodeName, clusterName: String, version: String) {
         self.node = node

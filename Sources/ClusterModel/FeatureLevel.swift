@@ -9,6 +9,8 @@ package enum FeatureLevel {
     package static let journals: UInt32 = 4
     /// Access rules and rotated secrets in the replicated state.
     package static let accessRules: UInt32 = 4
+    /// Major upgrades of PostgreSQL.
+    package static let postgresUpgrade: UInt32 = 4
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

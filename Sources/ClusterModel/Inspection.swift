@@ -23,6 +23,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case digestAt(index: UInt64)
     /// The steps of a clone from this node, or from the primary; nothing is changed.
     case planClone(from: NodeName?, keepOldSeconds: UInt64?)
+    /// What speaks against a major upgrade on this node, by check; nothing is changed.
+    case checkUpgrade(to: Int, mode: PostgresUpgrade.Mode)
     case access(AccessQuestion)
     case rotation(RotationQuestion)
 
@@ -40,6 +42,7 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .journal: "runbook.journal"
         case .digestAt: "raft.digest_at"
         case .planClone: "node.plan_clone"
+        case .checkUpgrade: "postgres.upgrade_check"
         case .access: "hba"
         case .rotation: "secrets.rotate"
         }

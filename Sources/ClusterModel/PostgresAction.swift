@@ -52,6 +52,8 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     case finishRejoin
     /// Move the data directory aside (D49).
     case quarantine(reason: String)
+    /// AG27: this node's next step of a major upgrade.
+    case upgrade(UpgradeStep, PostgresUpgrade)
 }
 
 /// Where another node's PostgreSQL is reached by replication and rewind connections.

@@ -43,6 +43,10 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var readiness: Readiness?
     /// nil: there are no rules yet, or the node's version does not report them.
     package var access: AccessFacts?
+    /// nil: there is no data directory, or the node's version does not report it.
+    package var data: DataVersion?
+    /// nil: the node has no files of a major upgrade.
+    package var upgrade: UpgradeProgress?
 
     package init(dataDirectory: DataDirectoryState, storage: StorageHealth = .healthy) {
         self.dataDirectory = dataDirectory

@@ -21,6 +21,8 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     package var enforcesAccess: Bool = false
     /// PX14: a switchover that has not yet given the clients a primary.
     package var switchover: Switchover?
+    /// AG27: how long sessions are held while a major upgrade runs; nil otherwise.
+    package var upgradeHoldLimit: Duration?
 
     package struct Switchover: Sendable, Hashable, Codable {
         package var id: String

@@ -24,6 +24,13 @@ package struct OwnedPath: Sendable, Hashable {
     /// - Source: PostgreSQL source, `basebackup.c`, `sendDir`, and `PG_TEMP_FILE_PREFIX`.
     package static let innerPrefix: String = "pgsql_tmp.pgbastion-"
     package static let stagingName: String = "pgbastion-init"
+    /// The data directories beside the one in use during a major upgrade.
+    package enum UpgradeName: String, Sendable, CaseIterable {
+        case old = "pgbastion-upgrade-old"
+        case new = "pgbastion-upgrade-new"
+        case check = "pgbastion-upgrade-check"
+    }
+
     package static let madeName: String = innerPrefix + "made"
 
     /// nil unless the last component has exactly the form of a name that pgbastion generates. A common prefix proves nothing.
@@ -62,7 +69,9 @@ package struct OwnedPath: Sendable, Hashable {
     }
 
     private static func isGenerated(name: Substring) -> Bool {
-        func isLabel(_ label: Substring) -> Bool { label == stagingName || Purpose.allCases.contains { $0.matches(label: label) } }
+        func isLabel(_ label: Substring) -> Bool {
+            label == stagingName || UpgradeName(rawValue: String(label)) != nil || Purpose.allCases.contains { $0.matches(label: label) }
+        }
         if name.hasPrefix(innerPrefix) {
             return name == innerPrefix + "init" || name == madeName || isLabel(name.dropFirst(innerPrefix.count))
         }

@@ -75,6 +75,7 @@ extension BastionNode {
         case .tag: UpgradeReadiness.refusalOfTags(in: state)
         case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
         case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
+        case .upgradePostgres: UpgradeReadiness.refusal(requiring: FeatureLevel.postgresUpgrade, committed: state.featureLevel)
         case .setAccessRules, .enforceAccessRules, .rotateSecrets:
             UpgradeReadiness.refusal(requiring: FeatureLevel.accessRules, committed: state.featureLevel)
         default: nil

@@ -39,6 +39,7 @@ extension BastionNode {
         requests.record(request, id: id, metadata: m)
         let locked: BastionError? = RunPlanner.lockRefusal(of: request, metadata: m, state: state)
         if let objection = locked ?? PausePlanner.restoredRefusal(of: request, state: state) { return refuse(id, objection) }
+        if let objection = PostgresUpgradePlanner.refusal(of: request, observed: observed) { return refuse(id, objection) }
         if let decision = decide(request, metadata: m, peer: peer) { carryOut(decision, id: id, metadata: m) }
     }
 
@@ -73,6 +74,8 @@ extension BastionNode {
             return SettingsPlanner(observed: observed, metadata: m).patchParameters(
                 version: version, set: set, unset: unset, review: &review)
         case .finalizeUpgrade: return SettingsPlanner(observed: observed, metadata: m).finalizeUpgrade(review: &review)
+        case .upgradePostgres(let request):
+            return PostgresUpgradePlanner(observed: observed, metadata: m).decide(request: request, review: &review)
         case .setAccessRules(let text, let version):
             return AccessPlanner(observed: observed, metadata: m).setRules(text, expectedVersion: version, review: &review)
         case .enforceAccessRules(let isOn): return AccessPlanner(observed: observed, metadata: m).enforce(isOn, review: &review)

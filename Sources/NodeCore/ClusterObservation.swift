@@ -19,6 +19,7 @@ struct ClusterObservation {
     var factCollector: FactCollector { FactCollector(observed: self, now: now) }
     var changeChecks: ChangeChecks { ChangeChecks(facts: factCollector.facts) }
     var upgradeReadiness: UpgradeReadiness { UpgradeReadiness(state: state) { currentReport(of: $0, at: now) } }
+    var manualUpgrade: ManualUpgrade? { ManualUpgrade(state: state) { currentReport(of: $0, at: now) } }
     var freshLeaderReport: ClusterReport? { reports.freshLeaderReport(term: raft.term, now: now) }
 
     // MARK: Reports

@@ -56,7 +56,7 @@ extension ClusterRequest {
     /// Only these need `versionRefusal`, which costs a turn of the node's event loop.
     package var isNewerThanFirstVersion: Bool {
         switch self {
-        case .plan, .tag, .finalizeUpgrade, .appendJournal, .setAccessRules, .enforceAccessRules, .rotateSecrets: true
+        case .plan, .tag, .finalizeUpgrade, .appendJournal, .setAccessRules, .enforceAccessRules, .rotateSecrets, .upgradePostgres: true
         default: false
         }
     }

@@ -178,6 +178,7 @@ final class RouteBoard: Sendable {
         state.withLock { state in
             let settings: ProxySettings = state.policy.settings
             if state.isSuspended { return RouteBoard.restartHoldLimit }
+            if let limit = state.table.upgradeHoldLimit { return limit }
             return settings.holdLimit + (state.isHolding ? settings.switchoverDrainTimeout : .zero)
         }
     }
@@ -191,6 +192,7 @@ final class RouteBoard: Sendable {
                     ? .unreachable(node.rawValue) : .lookupFailed(of: "the rules of pg_hba.conf", on: node.rawValue)
             }
             if case .refuse(let reason) = state.table.withoutPrimary { return .noPrimary(reason) }
+            if state.table.upgradeHoldLimit != nil { return .noPrimary("PostgreSQL is being upgraded") }
             return .holdOver(after: limit.components.seconds)
         }
     }

@@ -153,6 +153,7 @@ package final class Daemon: Sendable {
             guard let settings = $0.postgresql else { return }
             postgres?.setHealth(interval: settings.healthInterval, timeout: settings.healthTimeout)
             postgres?.server.setCopying(settings.clone.methods, restore: settings.restorePlan)
+            postgres?.server.setUpgradePrograms(directory: settings.upgradeBinDirectory)
         }
         desk.connect(
             NodeDesk.Services(

@@ -80,6 +80,12 @@ extension NodeConfiguration {
         return arguments
     }
 
+    /// `postgresql.bin_dir`, or the programs that a major upgrade has put in its place.
+    var programDirectory: String? {
+        guard let configured = postgresql?.binDirectory, let data = postgresql?.dataDirectory else { return postgresql?.binDirectory }
+        return InstalledPrograms(configured: configured, stateDirectory: node.stateDirectory).directory(for: data)
+    }
+
     func postgresInput(_ postgres: PostgreSQL, dataDirectory: String) -> PostgresSettingsInput {
         let socket = postgres.connection.isSocketDirectory ? postgres.connection.host : node.runDirectory
         var input = PostgresSettingsInput(
@@ -88,6 +94,7 @@ extension NodeConfiguration {
             listenAddresses: isLoopback ? [node.address.text] : ["*"],
             logFile: node.stateDirectory + "/postgresql/postgresql.log")
         input.superuser = postgres.superuser
+        input.upgradeBinDirectory = postgres.upgradeBinDirectory
         input.database = postgres.connection.database
         input.replicationUser = postgres.replicationUser
         input.clusterName = cluster.name

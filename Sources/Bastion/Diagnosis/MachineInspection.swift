@@ -43,7 +43,7 @@ struct MachineInspection {
         result.backup = backup(configuration)
         result.rollbackCopy = await rollbackCopy()
         result.vip = vip(configuration)
-        if let settings = configuration.postgresql { result.postgres = await postgres(settings) }
+        if let settings = configuration.postgresql { result.postgres = await postgres(settings, programs: configuration.programDirectory) }
         return result
     }
 
@@ -170,10 +170,10 @@ struct MachineInspection {
 
     private static let programs = ["postgres", "pg_ctl", "initdb", "pg_controldata", "pg_rewind", "pg_basebackup", "pg_waldump"]
 
-    private func postgres(_ settings: NodeConfiguration.PostgreSQL) async -> PostgresDiagnosis {
+    private func postgres(_ settings: NodeConfiguration.PostgreSQL, programs: String?) async -> PostgresDiagnosis {
         var facts = PostgresDiagnosis()
-        facts.binDirectory = settings.binDirectory
-        if let directory = settings.binDirectory {
+        facts.binDirectory = programs
+        if let directory = programs {
             facts.missingPrograms = MachineInspection.programs.filter { access("\(directory)/\($0)", X_OK) != 0 }
             facts.programVersion = await OutsideProgram.postgresVersion(directory)
         }

@@ -124,7 +124,7 @@ final class HookDesk: Sendable {
         let postgres = configuration.postgresql
         let user = getpwuid(geteuid())
         var values = [
-            "PATH": [postgres?.binDirectory, "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"].compactMap { $0 }
+            "PATH": [configuration.programDirectory, "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"].compactMap { $0 }
                 .joined(separator: ":"),
             "LANG": "C.UTF-8", "PGBASTION_HOOK": call.action.rawValue, "PGBASTION_ROLE": call.role.rawValue,
             "PGBASTION_CLUSTER": configuration.cluster.name, "PGBASTION_NODE": node.rawValue,

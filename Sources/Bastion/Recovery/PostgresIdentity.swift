@@ -16,9 +16,7 @@ enum PostgresIdentity {
     }
 
     static func controlFile(_ configuration: NodeConfiguration) async -> ControlFile? {
-        guard let settings = configuration.postgresql, let programs = settings.binDirectory, let data = settings.dataDirectory else {
-            return nil
-        }
+        guard let programs = configuration.programDirectory, let data = configuration.postgresql?.dataDirectory else { return nil }
         return await OutsideProgram.controlFile(programs: programs, dataDirectory: data)
     }
 }

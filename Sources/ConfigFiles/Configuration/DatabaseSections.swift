@@ -5,6 +5,7 @@ extension NodeConfiguration {
     package struct PostgreSQL: Sendable, Hashable {
         package var binDirectory: String?
         package var dataDirectory: String?
+        package var upgradeBinDirectory: String?
         package var connection = ConnectionSettings()
         package var port: TCPPort = 5432
         package var portOrigin = PortOrigin.standard
@@ -81,6 +82,10 @@ extension ConfigurationKey {
         Self(
             "postgresql.data_dir", \.postgresql, \.dataDirectory, .optional(.path),
             "when set, pgbastion starts, stops and supervises this server", example: "/var/lib/postgresql/16/main"),
+        Self(
+            "postgresql.upgrade_bin_dir", \.postgresql, \.upgradeBinDirectory, .optional(.path),
+            "directory of the new version's programs for `postgres upgrade`", .reload,
+            standard: "postgresql.bin_dir with the new version's number", example: "/usr/lib/postgresql/18/bin"),
         Self(
             "postgresql.connect_dsn", \.postgresql, \.connection, .connection,
             "how to reach it: keyword or URI form, one host, which may be a socket directory; a password in it is never logged"),

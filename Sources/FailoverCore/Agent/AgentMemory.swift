@@ -75,6 +75,7 @@ struct AgentMemory: Sendable {
     var notStreamingSince: ClockStamp?
     var watch = FollowWatch()
     var cascade = CascadeWatch()
+    var upgrade: UpgradeMemory = UpgradeMemory()
     /// When sessions that hold up replay are looked for again.
     var freeReplayAt: ClockStamp?
     /// The highest end of WAL that the sender of the stream spoke of.
@@ -148,6 +149,7 @@ struct AgentMemory: Sendable {
         case .background:
             backgroundJob = action
             if case .carrySlots = action { slots.looks() }
+        case .upgrade: upgrade.isBusy = true
         }
     }
 
@@ -158,6 +160,13 @@ struct AgentMemory: Sendable {
             failures.record(action: action, outcome: outcome, now: now)
         case .pledge: pledgeJob = nil
         case .background: backgroundJob = nil
+        case .upgrade: upgrade.isBusy = false
+        }
+        if case .upgrade(let step, let record) = action {
+            upgrade.finish(step: step, of: record, outcome: outcome, now: now)
+            guard step.needsStoppedServer else { return }
+            (stopped, applied, preparedStart, slotsAt) = (nil, nil, nil, nil)
+            return watch.dataReplaced(now: now)
         }
         if case .failed(let error) = outcome {
             watch.note(error)
@@ -251,6 +260,7 @@ struct AgentMemory: Sendable {
     private func changesData(_ action: PostgresAction) -> Bool {
         switch action {
         case .clone, .rewind, .initialize, .recover, .quarantine: true
+        case .upgrade(let step, _): step.needsStoppedServer
         default: false
         }
     }
@@ -267,10 +277,11 @@ struct AgentMemory: Sendable {
     mutating func forgetReceived() { receivedBallot = .never }
 
     enum StartKind: Sendable { case standby, inPlace }
-    enum Lane { case main, pledge, background }
+    enum Lane { case main, pledge, background, upgrade }
     static func lane(of action: PostgresAction) -> Lane {
         switch action {
         case .stopReceiver: .pledge
+        case .upgrade(let step, _): step.needsStoppedServer ? .main : .upgrade
         case .checkpoint, .ensureSlots, .finishRejoin, .awaitPromotion, .carrySlots, .advanceSlots, .keepSlots, .moveSlots: .background
         default: .main
         }

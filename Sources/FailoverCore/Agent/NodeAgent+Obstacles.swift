@@ -35,6 +35,7 @@ extension NodeAgent {
 
     /// One line for status and `doctor`; nil when nothing is in the way, or not for long.
     func obstacle(_ c: AgentContext) -> String? {
+        if let upgrade: String = upgradeObstacle(c) { return upgrade }
         if let error = memory.restoreError, c.facts?.dataDirectory != .present || c.facts?.pendingRecovery != nil { return error }
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
         if let progress: String = progressText(c) { return progress }

@@ -197,7 +197,9 @@ extension NodeAgent {
 
     /// AG20: a physical slot for every other data node.
     mutating func slots(_ c: AgentContext) -> AgentStep? {
-        let keep = c.state.dataNodes.filter { $0.name != c.me }.map(\.name.slotName)
+        // AG27: a replica that keeps the old version would only retain WAL.
+        let others = c.state.dataNodes.filter { $0.name != c.me && c.state.postgresUpgrade?.retains(node: $0.name) != true }
+        let keep = others.map(\.name.slotName)
         let isDue = memory.slotsAt.map { c.now.since($0) >= .seconds(10) } ?? true
         guard isDue || keep != memory.slotsKept else { return nil }
         let listed = Set(c.server?.slots.map(\.name) ?? [])

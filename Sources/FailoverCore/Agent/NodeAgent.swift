@@ -18,6 +18,8 @@ package struct NodeAgent: Sendable {
         if let fence = fenceStranger(c) { return steps + [fence] }
         if let recovery = recoverFirst(c) { return steps + recovery }
         if let strange = handleStranger(c) { return steps + strange }
+        steps += upgradeBackgroundSteps(c)
+        if let upgrading = upgradeSteps(c) { return steps + upgrading }
         if let waiting = awaitAcceptance(c) { return steps + waiting }
         steps += pledgeSteps(c)
         if memory.job == .inspectStopped { steps += giveUpIfEnded(c) ?? [] }
@@ -101,7 +103,7 @@ package struct NodeAgent: Sendable {
     }
 
     /// LE10: the next primary may wait for this, so a look at the files of the stopped server does not hold it up.
-    private mutating func giveUpIfEnded(_ c: AgentContext) -> [AgentStep]? {
+    mutating func giveUpIfEnded(_ c: AgentContext) -> [AgentStep]? {
         guard let primary = c.state.primary, primary.node == c.me, primary.memberID == c.memberID,
             primary.phase == .ended || c.isFencedForPrimary
         else { return nil }
@@ -178,6 +180,7 @@ package struct NodeAgent: Sendable {
         r.acknowledgesWhenServing = true
         r.slotCopies = memory.slots.copies
         r.slotsUnder = memory.slots.lookedUnder
+        r.upgrade = memory.upgrade.report
         return r
     }
 

@@ -80,6 +80,7 @@ package struct CandidateSelection: Sendable, Hashable {
         _ node: NodeRecord, _ q: Question, _ proof: LosslessProof, _ lineage: Lineage?
     ) -> Result<Candidate, Objection> {
         func no(_ text: String) -> Result<Candidate, Objection> { .failure(Objection(text: text)) }
+        if let manual = ManualUpgrade(state: q.state, report: { q.reports[$0] }) { return no("AG27: \(manual.problem)") }
         guard q.replaced != node.name else { return no("SE6: it is to be replaced") }
         guard !q.excluded.contains(node.name) else { return no("SE10: its promotion failed in this operation") }
         guard node.standing == .ready else { return no("SE5: standing \(node.standing.rawValue)") }

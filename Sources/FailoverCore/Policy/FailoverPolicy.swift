@@ -6,6 +6,7 @@ import ClusterModel
 /// an empty memory and goes on from the committed phase (SW3).
 package struct FailoverPolicy: Sendable {
     var memory = PolicyMemory()
+    private var upgrades: UpgradeDriver = UpgradeDriver()
     package var settings: PolicySettings
 
     package init(settings: PolicySettings) { self.settings = settings }
@@ -18,12 +19,13 @@ package struct FailoverPolicy: Sendable {
         fenceStrangers(c, &d)
         noteRivals(c, &d)
         lowerLeaseIfNeeded(c, &d)
+        if let command = upgrades.nextCommand(context: c, settings: settings) { d.propose(.upgradePostgres(command), ["AG27"]) }
         if let operation = c.state.operation {
             if !replaceLostSwitchover(operation, c, &d) { drive(operation, c, &d) }
             if d.command == nil { watchPrimary(during: operation, c, &d) }
         } else if let standby = c.state.standby, standby.endedBy == nil {
             keepFollowing(standby, c, &d)
-        } else {
+        } else if c.state.postgresUpgrade?.suspendsFailover != true {
             watchPrimary(c, &d)
         }
         if d.command == nil { keepOrder(c, &d) }

@@ -57,6 +57,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var slotsUnder: FencingToken?
     /// PX14; nil from a member that does not say.
     package var proxy: ProxyReport?
+    /// AG27; nil: it has done no step of a major upgrade since its daemon started.
+    package var upgrade: UpgradeReport?
 
     package init(node: NodeName, memberID: MemberID, version: String) {
         self.node = node

@@ -8,8 +8,8 @@ struct SessionDrain {
     private let waited: Duration
     private let settings: PolicySettings
 
-    init(operation: OperationRecord, context: PolicyContext, waited: Duration, settings: PolicySettings) {
-        operationID = operation.id
+    init(operationID: String, context: PolicyContext, waited: Duration, settings: PolicySettings) {
+        self.operationID = operationID
         proxies = context.state.nodes.keys.sorted().compactMap { node in context.fresh(node).map { (node, $0.proxy) } }
         self.waited = waited
         self.settings = settings
@@ -36,6 +36,6 @@ struct SessionDrain {
 
 extension FailoverPolicy {
     func drain(_ operation: OperationRecord, _ context: PolicyContext) -> SessionDrain {
-        SessionDrain(operation: operation, context: context, waited: memory.timeInPhase(context.now), settings: settings)
+        SessionDrain(operationID: operation.id, context: context, waited: memory.timeInPhase(context.now), settings: settings)
     }
 }

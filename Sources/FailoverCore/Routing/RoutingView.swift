@@ -32,6 +32,7 @@ package struct RoutingView: Sendable {
         table.splitBrain = splitBrain
         table.enforcesAccess = state.enforcesAccessRules
         table.switchover = switchover
+        table.upgradeHoldLimit = holdingUpgrade.map { .milliseconds($0.maxPauseMilliseconds) }
         table.replicas = replicas.map(backend)
         let encryption = state.dataNodes.compactMap { reports[$0.name]?.report.facts?.server?.encryption }.filter(\.isOn)
         table.isPlain = !encryption.isEmpty && encryption.allSatisfy { $0.isForMembers == true }
@@ -46,7 +47,7 @@ package struct RoutingView: Sendable {
             return table
         }
         table.epoch = primary.phase == .serving ? primary.token : .never
-        if isHolding {
+        if isHolding || holdingUpgrade != nil {
             table.withoutPrimary = .hold
         } else if splitBrain {
             table.withoutPrimary = .refuse("two writable servers were seen; an operator must decide")
@@ -72,8 +73,19 @@ package struct RoutingView: Sendable {
         return [.hold, .stop, .undo, .promote].contains(operation.phase)
     }
 
+    /// AG27: a major upgrade for which new sessions wait.
+    private var holdingUpgrade: PostgresUpgrade? {
+        guard let upgrade = state.postgresUpgrade else { return nil }
+        let awaitsPrimary: Bool = (upgrade.phase == .promote || upgrade.phase == .undo) && state.primary?.phase != .serving
+        return upgrade.phase == .hold || upgrade.suspendsFailover || awaitsPrimary ? upgrade : nil
+    }
+
     /// PX14.
     private var switchover: RoutingTable.Switchover? {
+        // An upgrade lets open transactions end in the same way. Its sessions then end with their server.
+        if let upgrade = holdingUpgrade, upgrade.phase == .hold || upgrade.phase == .stop, let primary = state.nodes[upgrade.primary] {
+            return RoutingTable.Switchover(id: upgrade.id, target: backend(primary))
+        }
         guard let operation = state.operation, operation.kind == .switchover, isHolding || operation.phase == .checkpoint,
             let target = operation.to.flatMap({ state.nodes[$0] })
         else { return nil }

@@ -140,6 +140,7 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     /// Its content is secret.
     case beginRotation(generation: UInt64, SecretsOffer, retiring: [String])
     case finishRotation(generation: UInt64, confirmed: [NodeName])
+    case upgradePostgres(UpgradeCommand)
 }
 
 /// The content of `AssignPrimary`.

@@ -166,6 +166,7 @@ extension ClusterState {
         case .beginRotation(let generation, let offer, let retiring):
             try beginRotation(generation: generation, offer: offer, retiring: retiring)
         case .finishRotation(let generation, let confirmed): try finishRotation(generation: generation, confirmed: confirmed)
+        case .upgradePostgres(let command): try upgradePostgres(command, entry: entry, term: term)
         case .digestMark: break
         case .clearBarrier(let node, let mark): try clearBarrier(node, mark)
         case .acceptPrimary(let node, let memberID): try acceptPrimary(node, memberID, at: entry.wallTime)

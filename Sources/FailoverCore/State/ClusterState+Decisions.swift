@@ -222,6 +222,10 @@ private struct DecisionLine {
             return DecisionLine("hba.changed", "the cluster's access rules are \(text == nil ? "unset" : "set") (version \(version))")
         case .enforceAccessRules(let isOn):
             return DecisionLine("hba.enforcement", "the proxies \(isOn ? "enforce" : "do not enforce") the access rules")
+        case .upgradePostgres:
+            guard let upgrade = after.postgresUpgrade, let entry = upgrade.history.last else { return nil }
+            let text = "upgrade to PostgreSQL \(upgrade.to): \(entry.phase.rawValue)\(entry.detail.isEmpty ? "" : ": \(entry.detail)")"
+            return DecisionLine("postgresql.upgrade", text, operation: upgrade.id)
         case .beginRotation(let generation, _, _): return DecisionLine("secrets.rotating", "rotation \(generation) has begun")
         case .finishRotation(let generation, _): return DecisionLine("secrets.rotated", "rotation \(generation) is finished")
         default: return nil

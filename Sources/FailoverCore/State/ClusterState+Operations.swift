@@ -4,6 +4,7 @@ import ClusterModel
 extension ClusterState {
     mutating func startOperation(_ record: OperationRecord, _ entry: ClusterEntry, _ term: UInt64) throws(Rejection) {
         try checkStandby(record)
+        guard postgresUpgrade?.suspendsFailover != true else { throw Rejection("AG27", "a major upgrade has stopped the servers") }
         try replaceable(by: record, at: entry.wallTime)
         guard record.fromToken == primary?.token ?? .never else { throw Rejection("D36", "the token is not current") }
         guard record.ballot == lastToken.next else { throw Rejection("D36", "the ballot is not the next token") }

@@ -114,6 +114,7 @@ extension ClusterState {
     private mutating func clearPermissions() {
         locks = nil
         journals = nil
+        postgresUpgrade = nil
         hold = nil
         backupClaims = nil
         idempotency = []

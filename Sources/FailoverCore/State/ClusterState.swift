@@ -59,6 +59,8 @@ package struct ClusterState: Sendable, Codable, Hashable {
     var accessEnforcement: Bool?
     /// nil until `secrets rotate`, and after a restore.
     package var secrets: ClusterSecrets?
+    /// The last major upgrade of PostgreSQL; nil after a restore.
+    package var postgresUpgrade: PostgresUpgrade?
 
     /// Limits, each named.
     package enum Caps {

@@ -24,6 +24,7 @@ extension ClusterCommand {
         case .setFileTags, .tagNode, .addPlan, .notePlan: FeatureLevel.plans
         case .appendJournal: FeatureLevel.journals
         case .setAccessRules, .enforceAccessRules, .beginRotation, .finishRotation: FeatureLevel.accessRules
+        case .upgradePostgres: FeatureLevel.postgresUpgrade
         }
     }
 }

@@ -9,7 +9,7 @@ enum CalmCheck {
 
     static func isSettled(state: ClusterState) -> Bool {
         guard state.cluster != nil, state.operation == nil, state.hold == nil, state.barrier == nil, state.synchronous.isSettled,
-            state.leases.waitMilliseconds == state.leases.durationMilliseconds
+            state.leases.waitMilliseconds == state.leases.durationMilliseconds, state.postgresUpgrade?.isRunning != true
         else { return false }
         return !state.directives.contains(where: \.isOpen) && (state.primary?.phase == .serving || state.isStandby)
     }

@@ -67,6 +67,7 @@ struct ReportKey: Hashable, Sendable {
     private var address: VirtualAddressView?
     private var proxy: ProxyReport?
     private var access: String?
+    private var upgrade: UpgradeReport?
 
     init(_ r: NodeReport) {
         guardState = r.guardStatus?.state
@@ -93,5 +94,6 @@ struct ReportKey: Hashable, Sendable {
         address = r.address
         proxy = r.proxy
         access = r.facts?.access?.digest
+        upgrade = r.upgrade
     }
 }

@@ -20,6 +20,9 @@ enum AgentEvents {
             effects.log(.info, "agent.clone", "cloning the data directory from \(place)\(reason)", fields(source))
         case .rewind(let source):
             effects.log(.info, "agent.rewind", "demote: rewinding the data directory to follow \(source.node)", fields(source))
+        case .upgrade(let step, let upgrade):
+            let name: Substring = String(describing: step).prefix { $0.isLetter }
+            effects.log(.info, "agent.upgrade", "upgrade to PostgreSQL \(upgrade.to): step \(name)", ["op_id": upgrade.id])
         case .initialize: effects.log(.info, "agent.initialize", "initialising a new data directory")
         case .recover: effects.log(.info, "agent.recover", "recovering the data directory from a backup and the WAL archive")
         case .ensureRoles where facts?.server?.roleProblems != nil:
@@ -66,6 +69,7 @@ extension PostgresAction {
         case .rewind: "rewind"
         case .finishRejoin: "finish_rejoin"
         case .quarantine: "quarantine"
+        case .upgrade: "upgrade"
         }
     }
 }

@@ -22,7 +22,22 @@ package struct PrimaryAdvisor: Sendable {
         self.wallTime = wallTime
     }
 
-    package var hints: [RecoveryHint] { [acceptance ?? stalledFailover].compactMap { $0 } + keptData }
+    package var hints: [RecoveryHint] { [manualUpgrade ?? acceptance ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData }
+
+    private var manualUpgrade: RecoveryHint? {
+        ManualUpgrade(state: state, report: { reports[$0] }).map { manual in
+            RecoveryHint(
+                problem: manual.problem, condition: "to continue with the upgraded data",
+                steps: [.init(on: node, run: manual.acceptCommand)])
+        }
+    }
+
+    private var openUpgrade: RecoveryHint? {
+        guard let upgrade = state.postgresUpgrade, upgrade.phase == .upgraded else { return nil }
+        return RecoveryHint(
+            problem: "the upgrade to PostgreSQL \(upgrade.to) is not finalized", condition: "when you no longer need a rollback",
+            steps: [.init(on: node, run: "pgbastion postgres upgrade-finalize")])
+    }
 
     /// The node with the most WAL. WAL beyond a fork of the cluster's history does not count.
     private var newest: NodeName? {

@@ -62,6 +62,9 @@ struct PausePlanner: RequestPlanner {
     }
 
     func acceptPrimary(_ node: NodeName, assumeDead: [NodeName], review: inout ChangeReview) -> RequestDecision {
+        if let manual = observed.manualUpgrade {
+            return PostgresUpgradePlanner(observed: observed, metadata: metadata).accept(manual: manual, node: node, review: &review)
+        }
         guard let barrier = state.barrier, barrier.accepted != node else { return acceptInForce(node, review: &review) }
         if let objection = acceptanceObjection(node, assumeDead, barrier) { return .refuse(objection) }
         return accept(node, review: &review)
@@ -82,6 +85,10 @@ struct PausePlanner: RequestPlanner {
                 .refusal(
                     "one_primary", "this cluster does not wait for a primary to be accepted",
                     "`pgbastion failover --to \(node)` makes it the primary"))
+        }
+        // AG27: resuming now would promote another node, and nobody knows yet what has become of this one's data.
+        if state.paused != nil, state.barrier == nil, observed.fresh(node)?.facts == nil {
+            return .refuse(.refusal("node.healthy", "node \"\(node)\" does not report", "start its daemon, or run `pgbastion resume`"))
         }
         guard state.paused == nil || state.barrier != nil else { return resume(review: &review) }
         return .reply(ClusterReply(alreadySo: true, summary: "\"\(node)\" was accepted as the primary"))

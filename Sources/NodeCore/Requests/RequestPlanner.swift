@@ -91,6 +91,9 @@ extension ClusterRequest {
         case .setAccessRules(let text, _): text == nil ? "hba.unset" : "hba.set"
         case .enforceAccessRules: "hba.enforce"
         case .rotateSecrets: "secrets.rotate"
+        case .upgradePostgres(.start): "postgres.upgrade"
+        case .upgradePostgres(.rollBack): "postgres.upgrade-rollback"
+        case .upgradePostgres(.finalize): "postgres.upgrade-finalize"
         }
     }
 }

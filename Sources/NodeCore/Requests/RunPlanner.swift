@@ -62,7 +62,7 @@ extension ClusterRequest {
         case .plan(let action, _, _): Set([action.node].compactMap { $0 })
         case .promoteStandby, .transferLeadership, .pause, .resume, .patchPostgresParameters, .cancelOperation, .cancelDirective,
             .cancelPlan, .createToken, .finalizeUpgrade, .setAccessRules, .enforceAccessRules, .rotateSecrets,
-            .rotateToken:
+            .rotateToken, .upgradePostgres:
             []
         }
     }

@@ -67,6 +67,11 @@ struct ClusterViewBuilder {
         v.operation = state.operation.map(operations.operationView)
         v.recentOperations =
             state.finished.reversed().map(operations.operationView) + state.directives.compactMap(operations.reinitializeView).reversed()
+        v.postgresUpgrade = state.postgresUpgrade
+        v.manuallyUpgradedNode = observed.manualUpgrade?.node
+        if let upgrade: OperationView = operations.upgradeView {
+            if upgrade.result == .running, v.operation == nil { v.operation = upgrade } else { v.recentOperations.append(upgrade) }
+        }
         v.directives = state.directives.map(directiveView)
         v.history = state.timelines.filter { $0.forkLSN != nil }.map {
             TimelineView(

@@ -22,6 +22,7 @@ struct OperationViewBuilder {
     private func operation(begunBy id: RequestID) -> OperationView? {
         let all = state.finished + [state.operation].compactMap { $0 }
         if let found = all.last(where: { $0.idempotencyKey == id || $0.requestID == id }) { return operationView(found) }
+        if state.postgresUpgrade?.requestID == id { return upgradeView }
         let directive = state.directives.last { $0.idempotencyKey == id || $0.requestID == id }
         return directive.flatMap(reinitializeView) ?? state.plans?.last { $0.requestID == id && $0.beginsAtOnce }.map(view)
     }
@@ -78,6 +79,23 @@ struct OperationViewBuilder {
         }
         v.fenceMethod = state.primary?.basis.rawValue
         return v
+    }
+
+    /// AG27. As an operation, an upgrade has succeeded once the new version serves and ANALYZE has ended.
+    var upgradeView: OperationView? {
+        guard let upgrade = state.postgresUpgrade, let first = upgrade.history.first, let last = upgrade.history.last else { return nil }
+        var view: OperationView = OperationView(
+            id: upgrade.id, kind: "postgres.upgrade", phase: upgrade.phase.rawValue, startedAt: WallTime.text(milliseconds: first.at))
+        let ends: [Int64] = upgrade.history.dropFirst().map(\.at) + [wallTime]
+        view.phases = zip(upgrade.history, ends).filter { ![.upgraded, .finalized, .rolledBack].contains($0.0.phase) }.map { entry, end in
+            OperationView.Phase(name: entry.phase.rawValue, detail: entry.detail, elapsedSeconds: Double(max(0, end - entry.at)) / 1000)
+        }
+        view.to = upgrade.primary
+        view.requestID = upgrade.requestID?.rawValue
+        view.result = upgrade.isRunning ? .running : upgrade.isRollingBack ? .undone : .succeeded
+        view.finishedAt = upgrade.isRunning ? nil : WallTime.text(milliseconds: last.at)
+        view.message = view.result == .succeeded ? "the cluster runs PostgreSQL \(upgrade.to)" : last.detail
+        return view
     }
 
     func reinitializeView(_ d: DirectiveRecord) -> OperationView? {

@@ -17,6 +17,8 @@ package enum Catalogue {
         LogsOperation.self, MetricsOperation.self,
         ReplicationSlotsOperation.self, SlotDropOperation.self, ConnectionsOperation.self,
         RaftDigestOperation.self, RaftLogOperation.self, PostgresCheckpointOperation.self, StandbyPromoteOperation.self,
+        PostgresUpgradeOperation.self, PostgresUpgradeStatusOperation.self, PostgresUpgradeRollbackOperation.self,
+        PostgresUpgradeFinalizeOperation.self,
         PgconfigGetOperation.self, PgconfigSetOperation.self, PgconfigUnsetOperation.self, PgconfigDiffOperation.self,
         PgconfigPendingRestartOperation.self, StateExportOperation.self, AuditListOperation.self, AuditVerifyOperation.self,
         VIPStatusOperation.self, VIPReassertOperation.self,

@@ -96,7 +96,15 @@ extension DiagnosisCheck {
             guard let own = facts.control?.systemIdentifier ?? facts.server?.systemIdentifier else {
                 return .skipped("the data directory cannot be read")
             }
-            return own == expected ? .ok("\(own)") : .fail("it is \(own), the cluster's is \(expected)")
+            guard own != expected else { return .ok("\(own)") }
+            if let node = view.manuallyUpgradedNode, view.node(named: node)?.systemIdentifier == own, let major = facts.data?.major {
+                let hint: String = "keep this data; `pgbastion resume --accept-primary \(node)` continues with it"
+                return .fail("the data was upgraded to PostgreSQL \(major) by hand, and is not accepted yet", hint: hint)
+            }
+            let isUpgrading: Bool = view.postgresUpgrade.map { $0.isRunning || !$0.isClosed && own == $0.oldSystemIdentifier } ?? false
+            return .fail(
+                "it is \(own), the cluster's is \(expected)",
+                hint: isUpgrading ? "keep this data: a major upgrade needs it; see `pgbastion postgres upgrade-status`" : nil)
         },
         ofCluster(
             "timeline", asks: "the server is on the primary's timeline", hint: "`pgbastion reinit NODE` when it does not follow by itself"

@@ -133,6 +133,7 @@ extension RuleTable {
         AG24 connections between members' servers use TLS once all support it, and require it from then on
         AG25 a replica tagged replicatefrom cascades from that replica while it keeps up, otherwise from the primary
         AG26 the primary's logical slots are copied to every replica, so their consumers continue after a change of primary
+        AG27 a major upgrade changes the system identifier in one committed step, and data of the other version is never promoted
         PX1 a proxy routes to the committed, serving primary and closes sessions of older fencing tokens
         PX2 without contact with a Raft leader, no new sessions are routed to the primary unless it is local and holds the lease
         PX3 without a primary, new sessions wait a limited time for the next one and are then refused

@@ -27,7 +27,7 @@ package final class PostgresServer: Sendable {
 
     package init(_ input: PostgresSettingsInput) {
         self.input = input
-        let programs = ProgramRunner(binDirectory: input.binDirectory)
+        let programs = ProgramRunner(following: input)
         probe = StorageProbe(walDirectory: input.walDirectory)
         let parameters = { @Sendable in LocalConnection.parameters(input, timeout: input.healthTimeout) }
         // A check goes through one thread, whatever it looks at.
@@ -113,6 +113,13 @@ package final class PostgresServer: Sendable {
             return ["refuse the clone and leave the data as it is: " + reasons.joined(separator: "; ")]
         }
     }
+
+    /// What speaks against a major upgrade here, by check. Changes nothing.
+    package func upgradeProblems(to: Int, mode: PostgresUpgrade.Mode) async throws(BastionError) -> [String: String] {
+        try await worker.upgradeChecker.problems(to: to, mode: mode)
+    }
+
+    package func setUpgradePrograms(directory: String?) { input.upgradeBinDirectory = directory }
 
     /// From the next check on.
     package func setHealthTimeout(_ timeout: Duration) { input.healthTimeout = timeout }

@@ -18,6 +18,8 @@ actor ServerWorker: ServerComponent {
     private let archiver: WALArchiver
     private let rewinder: Rewinder
     private let reseeder: Reseeder
+    private let upgrader: Upgrader
+    let upgradeChecker: UpgradeChecker
     /// AG26: the copies of the primary's logical slots.
     private let slotCopies: LogicalSlotCopies
     private var isTaken = false
@@ -47,6 +49,8 @@ actor ServerWorker: ServerComponent {
         archiver = WALArchiver(server: server, parameters: parameters, inspector: inspector)
         rewinder = Rewinder(server: server, configuration: configuration, parameters: parameters, inspector: inspector, archiver: archiver)
         reseeder = Reseeder(server: server, configuration: configuration, adopter: adopter, archiver: archiver)
+        upgrader = Upgrader(server: server, parameters: parameters)
+        upgradeChecker = UpgradeChecker(server: server, parameters: parameters)
     }
 
     func perform(_ action: PostgresAction, progress: @escaping @Sendable (JobReport) -> Void) async -> PostgresOutcome {
@@ -129,6 +133,7 @@ actor ServerWorker: ServerComponent {
             }
         case .finishRejoin: try DurableFiles.remove(input.markerFile)
         case .quarantine(let reason): try await reseeder.quarantine(reason)
+        case .upgrade(let step, let upgrade): try await upgrader.perform(step: step, of: upgrade)
         }
         return .done
     }
@@ -238,6 +243,7 @@ extension PostgresAction {
     fileprivate var mayTakeLong: Bool {
         switch self {
         case .checkpoint, .awaitPromotion, .carrySlots, .keepSlots, .advanceSlots, .moveSlots: true
+        case .upgrade(let step, _): !step.needsStoppedServer
         default: false
         }
     }

@@ -26,6 +26,17 @@ enum DataDirectory {
         }
     }
 
+    /// The system identifier is the first field of `pg_control` in every version.
+    static func dataVersion(_ path: String) -> DataVersion? {
+        do {
+            guard let major = version(path)?.major, let control = try DurableFiles.readBytes(path + "/global/pg_control"), control.count >= 8
+            else { return nil }
+            return DataVersion(major: major, systemIdentifier: control.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) })
+        } catch {
+            return nil
+        }
+    }
+
     /// Whether `postmaster.pid` names a living process that works in this directory. The file alone proves nothing (D61).
     static func hasPostmaster(_ path: String) -> Bool { postmasterPID(path) != nil }
 

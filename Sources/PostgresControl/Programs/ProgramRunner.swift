@@ -32,7 +32,8 @@ struct ProgramRunner: Sendable {
     private static let longestLine: Int = 16 << 20
     /// No password, and no look into the home directory. A missing file is silent; any other kind makes libpq print.
     static let noPassfile = "/nonexistent/passfile"
-    let binDirectory: String
+    private let directory: @Sendable () -> String
+    var binDirectory: String { directory() }
     /// Beside, or instead of, what every program gets.
     var environment: [String: String] = [:]
     /// Not the caller's, which the service user may be unable to read.
@@ -41,6 +42,15 @@ struct ProgramRunner: Sendable {
     var mayGoOn: (@Sendable () -> Bool)?
     /// The program is killed, and `timeout` is thrown, once it has made no progress for this long.
     var stallTimeout: Duration?
+
+    init(binDirectory: String, environment: [String: String] = [:], workingDirectory: String = "/") {
+        directory = { binDirectory }
+        self.environment = environment
+        self.workingDirectory = workingDirectory
+    }
+
+    /// The programs for the data directory as it is at each call; a major upgrade changes them.
+    init(following input: PostgresSettingsInput) { directory = { input.binDirectory } }
 
     /// - Parameter onLine: Called for each line; an error it throws ends the program.
     func run(

@@ -10,7 +10,8 @@ actor FactsReader {
     private let probe: StorageProbe
     private let executor: QueueExecutor
     nonisolated let access: AccessWatch
-    private var knownVersion: PostgresVersion?
+    /// By the stamp of `PG_VERSION`, which a major upgrade replaces.
+    private var knownData: (stamp: FileStamp, data: DataVersion)?
     private var control: (stamp: FileStamp, data: ControlData)?
     private var histories: [TimelineID: [TimelineSwitch]] = [:]
     private var postmasterWatch = PostmasterWatch()
@@ -59,6 +60,7 @@ actor FactsReader {
     func read() async -> PostgresFacts {
         var facts = PostgresFacts(dataDirectory: DataDirectory.state(input.dataDirectory))
         do {
+            facts.upgrade = try UpgradeJournal.read(input: input)?.progress
             let marker = try JobMarker.read(input.markerFile)
             facts.unfinishedJob = marker?.description
             if marker?.isComplete == true, marker?.method != nil { facts.needsArchive = true }
@@ -88,7 +90,10 @@ actor FactsReader {
     }
 
     private func readServer(into facts: inout PostgresFacts) async {
-        guard let version = version() else { return }
+        facts.data = dataVersion()
+        guard let version = facts.data.map({ PostgresVersion(major: $0.major) }) ?? DataDirectory.version(input.dataDirectory) else {
+            return
+        }
         if let postmaster = DataDirectory.postmasterPID(input.dataDirectory) {
             probe.enable()
             // Before the check, so that the time counts in which it is not answered.
@@ -226,10 +231,10 @@ actor FactsReader {
         return history
     }
 
-    private func version() -> PostgresVersion? {
-        if let knownVersion { return knownVersion }
-        knownVersion = DataDirectory.version(input.dataDirectory)
-        return knownVersion
+    private func dataVersion() -> DataVersion? {
+        guard let stamp = FileStamp(input.dataDirectory + "/PG_VERSION") else { return nil }
+        if knownData?.stamp != stamp { knownData = DataDirectory.dataVersion(input.dataDirectory).map { (stamp, $0) } }
+        return knownData?.data
     }
 
     /// A directory that somebody else put there gets an id when it is first seen.

@@ -74,6 +74,27 @@ actor SQLSession {
         }
     }
 
+    /// The value of a `bytea` expression in binary form. It fails unless the value has exactly `count` bytes.
+    func bytes(of expression: String, count: Int, within timeout: Duration) throws(SQLFailure) -> [UInt8] {
+        let deadline: Deadline = .after(timeout)
+        let open: OpaquePointer = try opened(deadline)
+        let statement: String = "SELECT v FROM \(expression) v WHERE length(v) = \(count)"
+        guard PQsendQueryParams(open, statement, 0, nil, nil, nil, nil, 1) == 1 else { throw lost(open) }
+        try flush(open, deadline)
+        var value: [UInt8]?
+        var failure: SQLFailure = SQLFailure(kind: .refused, message: "it does not have the expected size")
+        while let result = try nextResult(open, deadline) {
+            defer { PQclear(result) }
+            if PQresultStatus(result) != PGRES_TUPLES_OK {
+                failure = refusal(result)
+            } else if PQntuples(result) == 1 {
+                value = [UInt8](UnsafeRawBufferPointer(start: PQgetvalue(result, 0, 0), count: count))
+            }
+        }
+        guard let value else { throw failure }
+        return value
+    }
+
     /// Sends a statement without waiting for its result. Returns the server process of this session.
     func begin(_ statement: String, within timeout: Duration) throws(SQLFailure) -> Int32 {
         let open = try opened(.after(timeout))

@@ -4,7 +4,13 @@ import Synchronization
 /// Everything the adapter must be told about its PostgreSQL. Paths are absolute.
 package struct PostgresSettingsInput: Sendable {
     /// PostgreSQL's programs, for example `/usr/lib/postgresql/15/bin`.
-    package var binDirectory: String
+    package var binDirectory: String { programs.directory(for: dataDirectory) }
+    let programs: InstalledPrograms
+    /// `postgresql.upgrade_bin_dir`.
+    package var upgradeBinDirectory: String? {
+        get { upgradePrograms.value }
+        nonmutating set { upgradePrograms.value = newValue }
+    }
     package var dataDirectory: String
     /// Our own directory of state; everything of this target lies in its folder `postgresql`.
     package var stateDirectory: String
@@ -67,6 +73,7 @@ package struct PostgresSettingsInput: Sendable {
 
     /// Shared by all copies: a reload changes it.
     private let healthLimit = LiveValue(Duration.seconds(3))
+    private let upgradePrograms: LiveValue<String?> = LiveValue(nil)
     private let copying = LiveValue((methods: [CopyMethod.baseBackup], restore: RestorePlan?.none))
     /// Shared by all copies as well.
     let starts: StartLog
@@ -76,7 +83,7 @@ package struct PostgresSettingsInput: Sendable {
         binDirectory: String, dataDirectory: String, stateDirectory: String, socketDirectory: String, port: Int,
         listenAddresses: [String], logFile: String
     ) {
-        self.binDirectory = binDirectory
+        programs = InstalledPrograms(configured: binDirectory, stateDirectory: stateDirectory)
         self.dataDirectory = dataDirectory
         self.stateDirectory = stateDirectory
         self.socketDirectory = socketDirectory

@@ -21,6 +21,14 @@ struct PostgresVersion: Sendable, Hashable {
     var syncsSlots: Bool { major >= 17 }
     /// A replica has logical slots of its own, with consumers of their own.
     var decodesOnReplicas: Bool { major >= 16 }
+
+    /// For `initdb`, which enables them by default from version 18 on.
+    func checksumOptions(isEnabled: Bool) -> [String] { isEnabled ? ["--data-checksums"] : major >= 18 ? ["--no-data-checksums"] : [] }
+
+    /// Options of `vacuumdb`. From version 18 on, `pg_upgrade` keeps most statistics, which the coarse stages must not overwrite.
+    var analyzePassesAfterUpgrade: [[String]] {
+        major >= 18 ? [["--analyze-in-stages", "--missing-stats-only"], ["--analyze-only"]] : [["--analyze-in-stages"]]
+    }
     /// Whatever operators set for everybody, for a role or for a database does not reach our sessions: these are given when
     /// a session begins. Each role may set them.
     var sessionOptions: [String: String] {

@@ -5,6 +5,7 @@ import Operations
 package enum ExampleInspection {
     package static func answer(_ inspection: Inspection, _ view: ClusterView) -> InspectionReply {
         switch inspection {
+        case .checkUpgrade: .problems([:])
         case .digest: .digest(StateMark(index: view.raft.appliedIndex, sha256: String(repeating: "7f3a91c0", count: 8)))
         case .release: .release(version: view.version, commit: "ab12cd3")
         case .entries: .entries([entry])

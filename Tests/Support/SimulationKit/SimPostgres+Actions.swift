@@ -14,7 +14,7 @@ extension SimPostgres {
             sim.random.time(5...30)
         case .stopReceiver: sim.random.time(sim.plan.answerTime)
         case .proveSynchronousWait: sim.random.time(1010...1200)
-        case .checkpoint: sim.random.time(20...300)
+        case .checkpoint, .upgrade: sim.random.time(20...300)
         case .inspectStopped: sim.random.time(20...120)
         case .clone: sim.random.time(400...1500)
         case .rewind: sim.random.time(200...900)
@@ -92,6 +92,7 @@ extension SimPostgres {
         case .clone(let source, _, let keepOld): return clone(source, keepOldSeconds: keepOld)
         case .rewind(let source): return rewind(source)
         case .finishRejoin: files.marker = nil
+        case .upgrade: return failed("major upgrades are not simulated")
         case .quarantine:
             guard server == nil else { return failed("the server runs") }
             files.isPresent = false

@@ -1,0 +1,192 @@
+import ClusterModel
+import DataCore
+
+/// AG27: executes one node's steps of a major upgrade. `UpgradeDuty` chooses them, and `UpgradeJournal` says how far each has come.
+actor Upgrader: ServerComponent {
+    /// Limit: a checkpoint of a large server.
+    private static let checkpointTimeout: Duration = .seconds(1500)
+    /// Limit: statistics are a courtesy, and autovacuum completes them.
+    private static let analyzeTimeout: Duration = .seconds(24 * 3600)
+
+    let server: LocalServer
+    private let parameters: ParameterReader
+    private let executor: QueueExecutor = QueueExecutor(label: "pgbastion.upgrade")
+    nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+    init(server: LocalServer, parameters: ParameterReader) {
+        self.server = server
+        self.parameters = parameters
+    }
+
+    func perform(step: UpgradeStep, of upgrade: PostgresUpgrade) async throws(BastionError) {
+        if step.needsStoppedServer {
+            try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+            try requireStopped()
+        }
+        switch step {
+        case .prepare: try await prepare(upgrade: upgrade)
+        case .convert: try await convert(upgrade: upgrade)
+        case .link(let source): try await link(upgrade: upgrade, source: source)
+        case .interrupt: try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+        case .restore: try restore(upgrade: upgrade)
+        case .quarantine: try await quarantine(upgrade: upgrade)
+        case .deleteUnused: try deleteUnused(upgrade: upgrade)
+        case .analyze: try await analyze()
+        }
+    }
+
+    // MARK: Forward
+
+    private func prepare(upgrade: PostgresUpgrade) async throws(BastionError) {
+        if let problem: String = try UpgradeChecker.fileProblem(to: upgrade.to, input: input) { throw BastionError(.failed, problem) }
+        var journal: UpgradeJournal = try UpgradeJournal(upgrade: upgrade, input: input)
+        let programs: String = try await input.programs.find(major: upgrade.to, preferred: input.upgradeBinDirectory)
+        try await input.programs.remember(major: upgrade.to, directory: programs, current: journal.from)
+        let swap: VersionSwap = VersionSwap(input: input, journal: journal)
+        try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+        try swap.deleteNew()
+        let input: PostgresSettingsInput = self.input
+        let session: SQLSession = SQLSession(label: "upgrade") { LocalConnection.parameters(input) }
+        do throws(BastionError) {
+            if input.nodeName == upgrade.primary.rawValue {
+                try await UpgradePrograms(newPrograms: programs, parameters: parameters).initialize(
+                    directory: swap.directory(.new), walDirectory: swap.walDirectory(.new), version: PostgresVersion(major: upgrade.to),
+                    isDurable: true, session: session)
+            }
+            _ = try await session.query("CHECKPOINT", purpose: "run a checkpoint", within: Self.checkpointTimeout)
+        } catch {
+            try swap.deleteNew()
+            throw error
+        }
+        try journal.write(stage: .prepared, input: input)
+    }
+
+    private func convert(upgrade: PostgresUpgrade) async throws(BastionError) {
+        var journal: UpgradeJournal = try requireJournal(of: upgrade)
+        // The servers that `pg_upgrade` starts may have been killed with it.
+        guard journal.progress.stage != .retiring else { throw BastionError(.failed, "pg_upgrade was interrupted") }
+        if journal.progress.stage == .prepared {
+            journal = try await beginSwap(upgrade: upgrade)
+            let programs: String = try await input.programs.find(major: upgrade.to, preferred: nil)
+            let tools: UpgradePrograms = try await UpgradePrograms(newPrograms: programs, parameters: parameters)
+            let swap: VersionSwap = VersionSwap(input: input, journal: journal)
+            let (old, new): (String, String) = (swap.directory(.old), swap.directory(.new))
+            // The guard would take a server in the data directory for one that somebody started by hand.
+            try journal.write(stage: .retiring, input: input)
+            try swap.putAside(as: .old)
+            try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link)
+            try ManifestWriter(upgrade: upgrade, oldVersion: journal.from, old: old, new: new).write()
+            try copyConfiguration(into: new)
+            try journal.write(stage: .installing, input: input)
+        }
+        try install(journal: journal)
+    }
+
+    private func link(upgrade: PostgresUpgrade, source: PostgresEndpoint) async throws(BastionError) {
+        var journal: UpgradeJournal = try requireJournal(of: upgrade)
+        if journal.progress.stage == .prepared {
+            journal = try await beginSwap(upgrade: upgrade)
+            let swap: VersionSwap = VersionSwap(input: input, journal: journal)
+            try swap.deleteNew()
+            try store.writePassfiles(forReceiver: nil)
+            let session: SQLSession = SourceServer(endpoint: source, input: input).session(user: input.rewindUser)
+            try await ReplicaLinker(swap: swap, source: session).build()
+            await session.close()
+            try copyConfiguration(into: swap.directory(.new))
+            try journal.write(stage: .retiring, input: input)
+        }
+        if journal.progress.stage == .retiring {
+            try VersionSwap(input: input, journal: journal).putAside(as: .old)
+            try journal.write(stage: .installing, input: input)
+        }
+        try install(journal: journal)
+    }
+
+    /// Verifies the stopped server, and saves what the new data directory takes over from it.
+    private func beginSwap(upgrade: PostgresUpgrade) async throws(BastionError) -> UpgradeJournal {
+        let control: ControlFile = try await ControlData(directory: input.dataDirectory, input: input).file
+        guard control.checkpointLSN == upgrade.checkpoint, control.state == .shutDown || control.state == .shutDownInRecovery else {
+            throw BastionError(.preconditionFailed, "the server did not stop at the primary's shutdown checkpoint")
+        }
+        // A tablespace may have been created since the preparation.
+        var journal: UpgradeJournal = try UpgradeJournal(upgrade: upgrade, input: input)
+        try journal.write(stage: .prepared, input: input)
+        try ExternalConfiguration(input: input).remember(layout: try layout())
+        try LocalFiles(input).save(beforeRewind: false)
+        return journal
+    }
+
+    /// D47: the node keeps its own files, not those of `initdb`.
+    private func copyConfiguration(into directory: String) throws(BastionError) {
+        for name in ["postgresql.conf", "pg_hba.conf", "pg_ident.conf", "postmaster.opts"] {
+            try DurableFiles.remove(directory + "/" + name)
+        }
+        try LocalFiles(input).restore(intoCopy: directory, withConfiguration: true)
+        try LocalFiles(input).deleteSaved()
+    }
+
+    private func install(journal: UpgradeJournal) throws(BastionError) {
+        guard journal.progress.stage == .installing else { return }
+        var journal: UpgradeJournal = journal
+        try VersionSwap(input: input, journal: journal).installNew()
+        try journal.write(stage: .installed, input: input)
+    }
+
+    private func analyze() async throws(BastionError) {
+        let version: PostgresVersion = try version()
+        let options: String = SessionOptions.text(version.sessionOptions.merging(["synchronous_commit": "local"]) { _, own in own })
+        let runner: ProgramRunner = ProgramRunner(binDirectory: input.binDirectory, environment: ["PGOPTIONS": options])
+        let common: [String] = [
+            "--all", "--quiet", "--jobs=\(UpgradePrograms.jobs)", "-h", input.socketDirectory, "-p", "\(input.port)", "-U", input.superuser,
+        ]
+        for pass in version.analyzePassesAfterUpgrade {
+            let result: ProgramResult = try await runner.run("vacuumdb", common + pass, within: Self.analyzeTimeout)
+            guard result.succeeded else { throw result.error("could not run vacuumdb") }
+        }
+    }
+
+    // MARK: Rollback and end
+
+    private func restore(upgrade: PostgresUpgrade) throws(BastionError) {
+        var journal: UpgradeJournal = try requireJournal(of: upgrade)
+        let swap: VersionSwap = VersionSwap(input: input, journal: journal)
+        if journal.progress.stage == .installing || journal.progress.stage == .installed {
+            try swap.putAside(as: .new)
+            try journal.write(stage: .retiring, input: input)
+        }
+        try swap.installOld()
+        // The new files are deleted while the server runs again.
+        try journal.write(stage: .prepared, input: input)
+    }
+
+    private func deleteUnused(upgrade: PostgresUpgrade) throws(BastionError) {
+        guard let journal = try UpgradeJournal.read(input: input), journal.progress.id == upgrade.id else { return }
+        let swap: VersionSwap = VersionSwap(input: input, journal: journal)
+        switch journal.progress.stage {
+        case .prepared: try swap.deleteNew()
+        case .installed: try swap.deleteOld()
+        case .retiring, .installing: throw BastionError(.preconditionFailed, "cannot delete anything: no data directory is in place")
+        }
+        for name in [ManifestWriter.manifestName, ManifestWriter.controlName] { try DurableFiles.remove(input.dataDirectory + "/" + name) }
+        if let target: Int = upgrade.targetVersion { try input.programs.select(current: target) }
+        try DurableFiles.remove(input.upgradeJournalFile)
+    }
+
+    /// D49. After a rollback this data has writes that exist nowhere else, so a low disk does not shorten its retention.
+    private func quarantine(upgrade: PostgresUpgrade) async throws(BastionError) {
+        guard let target: Int = upgrade.targetVersion, let own: Int = DataDirectory.version(input.dataDirectory)?.major, own != target
+        else { return }
+        let programs: String = try await input.programs.find(major: target, preferred: input.upgradeBinDirectory)
+        try await input.programs.remember(major: target, directory: programs, current: target)
+        try deleteUnused(upgrade: upgrade)
+        try ExternalConfiguration(input: input).move(from: own, to: target)
+        try Quarantine(input).admitDataDirectory(keepSeconds: upgrade.isRollingBack ? 7 * 86_400 : nil)
+    }
+
+    private func requireJournal(of upgrade: PostgresUpgrade) throws(BastionError) -> UpgradeJournal {
+        guard let journal = try UpgradeJournal.read(input: input), journal.progress.id == upgrade.id else {
+            throw BastionError(.preconditionFailed, "this node was not prepared for the upgrade")
+        }
+        return journal
+    }
+}
