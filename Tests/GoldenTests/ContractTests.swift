@@ -120,7 +120,7 @@ enum CommandSample {
         switch argument.kind {
         case .nodeName: return argument.name == "name" ? "node4" : "node2"
         case .address: return "10.0.1.4"
-        case .integer: return "3"
+        case .integer: return argument.name == "to" ? "18" : "3"
         case .size: return "1MiB"
         case .duration: return "1s"
         case .textList: return argument.name == "conditions" ? "leader" : "work_mem=8MB"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """major_upgrade.py PROGRAM OLD:NEW...: major upgrades of a three-node cluster under write load.
 
 Parts: `upgrade` runs the commands of docs/major-upgrade.md, and compares the pause with a bare pg_upgrade; `rollback` goes back before
@@ -19,9 +19,6 @@ import sys
 import tempfile
 import time
 import traceback
-
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 
 import servers
 from cluster import Failure, send, wait
@@ -45,9 +42,11 @@ def run_page(cluster, heading):
     expect(blocks, f"no commands below {heading}")
     environment = os.environ | {
         "PATH": f"{cluster.program.parent}:{os.environ['PATH']}", "PGBASTION_CONFIG": str(cluster.nodes[0].configuration)}
+    script = re.sub(r"(?<=to[ =])18\b", str(cluster.new_version), "".join(blocks))
+    # The program finds ./runbooks, as it would the installed ones.
     done = subprocess.run(
-        ["bash", "-e", "-c", "".join(blocks).replace("--to 18", f"--to {cluster.new_version}").replace("to=18", f"to={cluster.new_version}")],
-        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment, timeout=900, cwd="/")
+        ["bash", "-e", "-c", script], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+        env=environment, timeout=900, cwd=cluster.program.parent)
     print(done.stdout, end="", flush=True)
     expect(done.returncode == 0, f"the commands below {heading} ended with {done.returncode}")
 
@@ -74,10 +73,14 @@ def bare_seconds(cluster):
     run(cluster.programs, "pg_ctl", "-D", home / "old", "-w", "-t", "300", "stop")
     initialize(cluster, home / "new")
     began = time.monotonic()
-    run(cluster.new_programs, "pg_upgrade", "--link", "-b", cluster.programs, "-d", home / "old", "-D", home / "new", "-U", "postgres", cwd=home)
+    link(cluster, home / "old", home / "new")
     seconds = time.monotonic() - began
     shutil.rmtree(home)
     return seconds
+
+
+def link(cluster, old, new):
+    run(cluster.new_programs, "pg_upgrade", "--link", "-b", cluster.programs, "-d", old, "-D", new, "-U", "postgres", cwd=new.parent)
 
 
 def initialize(cluster, directory):
@@ -194,8 +197,7 @@ def manual(cluster, _):
     cluster.stop()
     old = first.data.rename(first.home / "old")
     initialize(cluster, first.data)
-    run(cluster.new_programs, "pg_upgrade", "--link", "-b", cluster.programs, "-d", old, "-D", first.data, "-U", "postgres", "-s", first.run,
-        cwd=first.home)
+    link(cluster, old, first.data)
     first.configuration.write_text(first.configuration.read_text().replace(f" {cluster.programs},", f" {cluster.new_programs},"))
     for node in cluster.nodes:
         node.start()
@@ -226,7 +228,8 @@ def clone(cluster, _):
     cluster.wait_until_whole(cluster.new_version)
     cluster.verify(cluster.new_version, cluster.nodes)
     expect((first.data / sql(first, "SELECT pg_relation_filepath('bulk')")).stat().st_ino == inode, "node1 has copied the table")
-    expect_refusal(second.pgbastion("postgres", "upgrade-rollback", "--discard-writes", "--confirm", "main", check=False), "no replica keeps")
+    done = second.pgbastion("postgres", "upgrade-rollback", "--discard-writes", "--confirm", "main", check=False)
+    expect_refusal(done, "no replica keeps")
     second.pgbastion("postgres", "upgrade-finalize", "--confirm", "main")
     cluster.wait_until_clean()
 
@@ -258,7 +261,8 @@ def mount_reflink_disk():
 
 def run_part(name, program, old, new, options, has_debian_layout):
     directory = pathlib.Path(tempfile.mkdtemp(prefix="pgb-major-", dir=options.reflink_disk if name == "clone" else None))
-    cluster = UpgradeCluster(directory, program, old, new, options.megabytes if name == "upgrade" else 2, has_debian_layout and name != "manual")
+    megabytes = options.megabytes if name == "upgrade" else 2
+    cluster = UpgradeCluster(directory, program, old, new, megabytes, has_debian_layout and name != "manual")
     began = time.monotonic()
     try:
         cluster.create()
@@ -283,6 +287,7 @@ def main(options):
     pairs = [[(int(version), servers.programs(version).resolve()) for version in pair.split(":")] for pair in options.versions]
     program = pathlib.Path(tempfile.mkdtemp(prefix="pgb-major-program-")) / "pgbastion"
     shutil.copy(options.program, program)
+    shutil.copytree(servers.ROOT / "runbooks", program.parent / "runbooks")
     has_debian_layout = hide_debian_directory()
     options.reflink_disk = mount_reflink_disk() if has_debian_layout and "clone" in options.parts else None
     if os.geteuid() == 0:

@@ -16,6 +16,11 @@ cases:
       - { path: operations.active, append: { id: op-1, name: switchover, by: ops, started_at: "2026-02-17T02:00:00Z" } }
     params: { to: 18 }
     expect: { status: failed, exit: 3, failed_check: idle, steps: [] }
+  - name: without the confirmation nothing happens
+    state: builtin:healthy-3
+    params: { to: 18 }
+    answers: { approve: "no" }
+    expect: { status: failed, exit: 3, failed_step: approve }
   - name: without a backup nothing is upgraded
     state: builtin:healthy-3
     params: { to: 18 }

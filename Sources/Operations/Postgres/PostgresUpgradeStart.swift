@@ -44,7 +44,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
             "upgrade.finalized", "one_primary", "upgrade.version", "no_operation_in_progress", "replica.caught_up", "upgrade.checksums",
             "no_long_transaction", "no_base_backup", "upgrade.synchronous", "upgrade.slots*", "upgrade.way_back",
         ] + nodeChecks,
-        errorCodes: [.preconditionFailed, .notFound, .noLeader, .locked, .unavailable, .timeout, .failed],
+        errorCodes: [.preconditionFailed, .notFound, .noLeader, .locked, .unavailable, .busy, .timeout, .failed],
         examples: ["pgbastion postgres upgrade --to 18 --dry-run", "pgbastion postgres upgrade --to 18 --keep node3 --confirm main"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> PostgresUpgradeOutput {

@@ -29,8 +29,8 @@ enum DataDirectory {
     /// The system identifier is the first field of `pg_control` in every version.
     static func dataVersion(_ path: String) -> DataVersion? {
         do {
-            guard let major = version(path)?.major, let control = try DurableFiles.readBytes(path + "/global/pg_control"), control.count >= 8
-            else { return nil }
+            let control: [UInt8] = try DurableFiles.readBytes(path + "/global/pg_control") ?? []
+            guard let major = version(path)?.major, control.count >= 8 else { return nil }
             return DataVersion(major: major, systemIdentifier: control.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) })
         } catch {
             return nil

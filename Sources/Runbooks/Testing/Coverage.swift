@@ -17,8 +17,8 @@ package struct Coverage {
         self.file = file
     }
 
-    /// Runbooks without a case in the sandbox: it has neither a second cluster nor a backup of the data.
-    static let exemptFromSandbox: Set<String> = ["blue-green-cutover", "restore-from-backup"]
+    /// Runbooks without a case in the sandbox: it has no second cluster, no backup of the data, and only one version of PostgreSQL.
+    static let exemptFromSandbox: Set<String> = ["blue-green-cutover", "restore-from-backup", "major-upgrade"]
 
     package var findings: [RunbookDiagnostic] {
         library.values.sorted { $0.name < $1.name }.flatMap { gaps($0.runbook) }.sorted(by: RunbookDiagnostic.inOrder)

@@ -32,6 +32,7 @@ struct SampleGateway: ClusterGateway {
         case .view: .view(SampleCluster.view)
         case .connections: .connections([])
         case .memory(let query): .memory(ExampleCluster.memory(query))
+        case .inspect(.checkUpgrade): .inspected(.problems([:]))
         default: .done("done")
         }
     }
