@@ -27,10 +27,12 @@ from versions import become
 
 PAGE = (servers.ROOT / "docs" / "major-upgrade.md").read_text()
 PHASES = ["prepare", "hold", "stop", "convert", "replicas", "promote", "analyze", "upgraded"]
-# The phase, and who is killed in it: the primary's or a replica's machine or daemon, or the Raft leader's daemon.
+# The phase, and who is killed in it: the primary's or a replica's machine or daemon, or the Raft leader's daemon. A lost
+# machine returns only after the upgrade has ended.
 KILLS = [
     "prepare:primary", "hold:leader-daemon", "stop:primary", "stop:replica", "convert:primary", "convert:primary-daemon", "convert:replica",
-    "replicas:replica", "replicas:primary", "replicas:replica-daemon", "promote:primary", "analyze:primary", "undo:primary"]
+    "replicas:replica", "replicas:primary", "replicas:replica-daemon", "promote:primary", "analyze:primary", "undo:primary",
+    "convert:primary-lost"]
 ALLOWED_OVERHEAD_SECONDS = 10
 CLONE_NEWNS = 0x20000
 
@@ -92,13 +94,13 @@ def upgrade(cluster, options):
     first, second, third = cluster.nodes
     first.pgbastion("pgconfig", "set", "work_mem=7MB", "--yes")
     first.pgbastion("token", "create", "deploy", "--role", "read", "--yes")
-    bare = bare_seconds(cluster)
+    bare = None if options.short else bare_seconds(cluster)
     inode = (second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino
     writer = Writer(third)
     run_page(cluster, "Check")
     run_page(cluster, "Upgrade")
     writer.finish(first)
-    print(f"-- writes paused for {writer.longest_gap:.1f} s; bare pg_upgrade --link took {bare:.1f} s", flush=True)
+    print(f"-- writes paused for {writer.longest_gap:.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "", flush=True)
     expect(not writer.errors, f"the client got errors: {writer.errors[:3]}")
     cluster.verify(cluster.new_version, [first, second])
     expect((second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino == inode, "node2 has copied the table")
@@ -155,7 +157,7 @@ def kills(cluster, options):
         primary = cluster.primary()
         replica, kept = (node for node in cluster.nodes if node is not primary)
         leader = next(node for node in cluster.nodes if node.name == primary.status()["raft"]["leader_id"])
-        victim = {"primary": primary, "replica": replica, "leader": leader}[target.removesuffix("-daemon")]
+        victim = {"primary": primary, "replica": replica, "leader": leader}[target.split("-")[0]]
         observer = kept if victim is not kept else replica
         former, writer = cluster.upgrade(observer).get("operation_id"), Writer(observer)
         done = start_upgrade(cluster, "--keep", kept.name, "--no-wait")
@@ -178,8 +180,11 @@ def kills(cluster, options):
             wait("the end of the daemon", 10, lambda victim=victim: not victim.processes("serve"))
         else:
             victim.lose_power()
-        victim.start()
+        if not target.endswith("-lost"):
+            victim.start()
         wait("the upgrade ends either way", 180, lambda: is_in(["upgraded", "rolled_back"]))
+        if target.endswith("-lost"):
+            victim.start()
         status = cluster.upgrade(observer)
         print(f"-- {target} ({victim.name}) killed in {reached}: {status['summary']}", flush=True)
         wait("a primary serves", 60, cluster.primary)
@@ -306,7 +311,7 @@ if __name__ == "__main__":
     reader.add_argument("--parts", type=str.split, default=list(PARTS))
     reader.add_argument("--kills", type=str.split, default=KILLS, help="PHASE:TARGET ...")
     reader.add_argument("--megabytes", type=int, default=2)
-    reader.add_argument("--short", action="store_true", help="no limit on the pause, for a machine that runs other tests")
+    reader.add_argument("--short", action="store_true", help="no comparison of the pause, for a machine that runs other tests")
     reader.add_argument("--keep-files", action="store_true")
     reader.add_argument("program", type=pathlib.Path)
     reader.add_argument("versions", nargs="+")
