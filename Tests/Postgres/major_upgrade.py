@@ -94,6 +94,10 @@ def upgrade(cluster, options):
     first, second, third = cluster.nodes
     first.pgbastion("pgconfig", "set", "work_mem=7MB", "--yes")
     first.pgbastion("token", "create", "deploy", "--role", "read", "--yes")
+    archive = cluster.directory / "archive"
+    archive.mkdir()
+    first.ask(f"ALTER SYSTEM SET archive_command = 'test ! -f {archive}/%f && cp %p {archive}/%f'")
+    first.ask("SELECT pg_reload_conf()")
     bare = None if options.short else bare_seconds(cluster)
     inode = (second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino
     writer = Writer(third)
@@ -108,6 +112,9 @@ def upgrade(cluster, options):
     expect(sql(first, "SELECT last_analyze IS NOT NULL FROM pg_stat_user_tables WHERE relname = 'orders'") == "t", "ANALYZE did not run")
     expect(second.ask("SHOW work_mem") == "7MB" and "deploy" in first.pgbastion("token", "list").stdout, "cluster state was lost")
     expect(third.postmaster() is None and (third.data / "PG_VERSION").read_text().strip() == str(cluster.old_version), "node3 was changed")
+    segment = first.ask("SELECT pg_walfile_name(pg_switch_wal())")
+    wait("the new version archives to the same place", 60, (archive / segment).exists)
+    expect(first.ask("SELECT failed_count FROM pg_stat_archiver") == "0", "a WAL file has the name of an archived one")
     if cluster.debian_name:
         expected = DEBIAN / str(cluster.new_version) / cluster.debian_name / "pg_hba.conf"
         expect(first.ask("SHOW hba_file") == str(expected), "Debian's configuration directory has not moved")

@@ -106,7 +106,8 @@ class UpgradeCluster(Cluster):
             f"--waldir={first.home}/wal")
         with open(first.data / "postgresql.conf", "a") as file:
             file.write(f"port = {first.port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{first.run}'\n"
-                       "dynamic_shared_memory_type = mmap\nshared_preload_libraries = 'pg_stat_statements'\n")
+                       "dynamic_shared_memory_type = mmap\nshared_preload_libraries = 'pg_stat_statements'\n"
+                       "archive_mode = on\narchive_command = 'true'\n")
         options = ["-o", f"-c config_file={self.adopt_debian_layout()}"] if self.debian_name else []
         run(self.programs, "pg_ctl", "-D", first.data, "-l", first.home / "server.log", *options, "-w", "start")
         (first.home / "tablespace").mkdir()

@@ -109,11 +109,11 @@ extension RunLock {
 
 extension ClusterCommand {
     /// The nodes that an operator's change is about, empty: the cluster; nil for what no lock excludes: notes about runs and
-    /// backups, and taking a token back.
+    /// backups, taking a token back, and the rollback of a major upgrade.
     var lockedNodes: Set<NodeName>? {
         switch self {
         case .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .digestMark, .appendDecision,
-            .revokeToken, .initCluster, .notePlan, .appendJournal:
+            .revokeToken, .initCluster, .notePlan, .appendJournal, .upgradePostgres(.rollBack):
             nil
         case .registerNode(let record): [record.name]
         case .removeNode(let name, _): [name]

@@ -46,11 +46,11 @@ extension RequestMetadata {
 
 extension ClusterRequest {
     /// The nodes it changes, empty: the cluster; nil: no lock excludes it. What only notes something is never kept waiting,
-    /// nor is taking a token back, which may have leaked.
+    /// nor is taking a token back, which may have leaked, nor the rollback of a major upgrade, for which clients may be waiting.
     fileprivate func lockedNodes(primary: NodeName?) -> Set<NodeName>? {
         switch self {
         case .snapshot, .recordBackup, .claimBackup, .acquireLock, .beatLock, .releaseLock, .recordRun, .appendJournal, .digestMark,
-            .revokeToken:
+            .revokeToken, .upgradePostgres(.rollBack):
             nil
         case .addPeer(let name, _, _, _), .promotePeer(let name), .removePeer(let name, _), .drain(let name, _), .undrain(let name),
             .fence(let name), .unfence(let name), .tag(let name, _, _), .restart(let name), .releaseHold(let name),
