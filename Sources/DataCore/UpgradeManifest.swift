@@ -52,6 +52,16 @@ package struct UpgradeManifest: Sendable, Codable, Hashable {
         }
     }
 
+    /// Part of a fetched file.
+    package struct Piece: Sendable, Hashable {
+        package let path: String
+        package let offset: UInt64
+        package let count: Int
+    }
+
+    /// Limit: files in one request.
+    private static let maximumPieces: Int = 500
+
     package var upgradeID: String
     /// Parents come before their children.
     package var directories: [Directory]
@@ -59,6 +69,27 @@ package struct UpgradeManifest: Sendable, Codable, Hashable {
     package init(upgradeID: String, directories: [Directory]) {
         self.upgradeID = upgradeID
         self.directories = directories
+    }
+
+    /// Every fetched file in order, divided into requests. An empty file has one empty piece.
+    package func batches(maximumBytes: UInt64) -> [[Piece]] {
+        var batches: [[Piece]] = []
+        var bytes: UInt64 = 0
+        for directory in directories {
+            for file in directory.fetched {
+                let path: String = directory.path.isEmpty ? file.name : directory.path + "/" + file.name
+                for offset in stride(from: 0, to: max(file.size, 1), by: Int(maximumBytes)) {
+                    let count: UInt64 = min(maximumBytes, file.size - offset)
+                    if bytes + count > maximumBytes || batches.last?.count ?? Self.maximumPieces == Self.maximumPieces {
+                        batches.append([])
+                        bytes = 0
+                    }
+                    batches[batches.count - 1].append(Piece(path: path, offset: offset, count: Int(count)))
+                    bytes += count
+                }
+            }
+        }
+        return batches
     }
 
     /// Whether a relfilenode can belong to a relation that `pg_upgrade` transfers: a user's, or `pg_largeobject` and its index.

@@ -30,4 +30,12 @@ import Testing
         #expect(directory("pg_stat", old: nil, ["pgstat.stat"]).fetched.isEmpty)
         #expect(UpgradeManifest.isLocal(name: "pg_upgrade_output.d", directory: ""))
     }
+
+    @Test func `small files share a request, large ones are divided, and empty ones are not forgotten`() {
+        let files: [UpgradeManifest.File] = [("a", 4), ("b", 0), ("c", 6), ("d", 25)].map { .init(name: $0, size: $1) }
+        let only: UpgradeManifest.Directory = UpgradeManifest.Directory(path: "global", oldPath: nil, files: files) { _, _ in false }
+        let batches: [[UpgradeManifest.Piece]] = UpgradeManifest(upgradeID: "up", directories: [only]).batches(maximumBytes: 10)
+        #expect(batches.map { $0.map(\.count) } == [[4, 0, 6], [10], [10], [5]])
+        #expect(batches.last?.first?.path == "global/d" && batches.last?.first?.offset == 20)
+    }
 }

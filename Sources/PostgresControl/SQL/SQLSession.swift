@@ -74,11 +74,11 @@ actor SQLSession {
         }
     }
 
-    /// The value of a `bytea` expression in binary form. It fails unless the value has exactly `count` bytes.
-    func bytes(of expression: String, count: Int, within timeout: Duration) throws(SQLFailure) -> [UInt8] {
+    /// The one `bytea` value of a query, in binary form. It fails unless the value has exactly `count` bytes.
+    func bytes(of query: String, count: Int, within timeout: Duration) throws(SQLFailure) -> [UInt8] {
         let deadline: Deadline = .after(timeout)
         let open: OpaquePointer = try opened(deadline)
-        let statement: String = "SELECT v FROM \(expression) v WHERE length(v) = \(count)"
+        let statement: String = "SELECT v FROM (\(query)) q (v) WHERE length(v) = \(count)"
         guard PQsendQueryParams(open, statement, 0, nil, nil, nil, nil, 1) == 1 else { throw lost(open) }
         try flush(open, deadline)
         var value: [UInt8]?

@@ -6,7 +6,7 @@ import Glibc
 /// Builds a replica's new data directory beside the old one, by an `UpgradeManifest`. It changes no file of the old one.
 struct ReplicaLinker: Sendable {
     /// Limit: bytes of one request.
-    private static let chunkBytes: UInt64 = 4 << 20
+    private static let batchBytes: UInt64 = 4 << 20
     private static let requestTimeout: Duration = .seconds(60)
 
     let swap: VersionSwap
@@ -27,11 +27,8 @@ struct ReplicaLinker: Sendable {
         for directory in manifest.directories {
             try makeDirectory(path: directory.path, mode: mode)
             try linkFiles(of: directory)
-            for file in directory.fetched {
-                let path: String = directory.path.isEmpty ? file.name : directory.path + "/" + file.name
-                try await fetch(path: path, size: file.size, mode: mode & 0o640)
-            }
         }
+        for batch in manifest.batches(maximumBytes: Self.batchBytes) { try await fetch(pieces: batch, mode: mode & 0o640) }
         for path in [new, new + "/pg_wal"] + swap.journal.tablespaces.values.sorted() { try DurableFiles.flushAll(on: path) }
     }
 
@@ -55,20 +52,31 @@ struct ReplicaLinker: Sendable {
         }
     }
 
-    private func fetch(path: String, size: UInt64, mode: mode_t, isolation: isolated (any Actor)? = #isolation) async throws(BastionError) {
-        let target: String = new + "/" + path
-        let file: Int32 = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
-        guard file >= 0 else { throw DurableFiles.failure("could not create", target) }
-        defer { close(file) }
-        let name: String = ServerWorker.literal(path == "global/pg_control" ? ManifestWriter.controlName : path)
-        for offset in stride(from: 0, to: size, by: Int(Self.chunkBytes)) {
-            let count: Int = Int(min(Self.chunkBytes, size - offset))
-            let expression: String = "pg_read_binary_file(\(name), \(offset), \(count), false)"
-            let bytes: [UInt8]
-            do { bytes = try await source.bytes(of: expression, count: count, within: Self.requestTimeout) } catch {
-                throw error.error("could not fetch \"\(path)\" from the primary")
-            }
-            guard pgb_write_all(file, bytes, bytes.count) == 0 else { throw DurableFiles.failure("could not write", target) }
+    /// Most files have a few pages, and clients wait meanwhile, so one request brings many.
+    private func fetch(
+        pieces: [UpgradeManifest.Piece], mode: mode_t, isolation: isolated (any Actor)? = #isolation
+    ) async throws(BastionError) {
+        let rows: [String] = pieces.enumerated().map { number, piece in
+            let name: String = piece.path == "global/pg_control" ? ManifestWriter.controlName : piece.path
+            return "(\(number), \(ServerWorker.literal(name)), \(piece.offset)::bigint, \(piece.count)::bigint)"
+        }
+        let query: String = """
+            SELECT string_agg(pg_read_binary_file(name, start, size, false), '' ORDER BY number)
+            FROM (VALUES \(rows.joined(separator: ", "))) piece (number, name, start, size)
+            """
+        let bytes: [UInt8]
+        do { bytes = try await source.bytes(of: query, count: pieces.reduce(0) { $0 + $1.count }, within: Self.requestTimeout) } catch {
+            throw error.error("could not fetch the new catalog from the primary")
+        }
+        var start: Int = 0
+        for piece in pieces {
+            let target: String = new + "/" + piece.path
+            let file: Int32 = open(target, O_WRONLY | O_CLOEXEC | (piece.offset == 0 ? O_CREAT | O_EXCL : O_APPEND), mode)
+            guard file >= 0 else { throw DurableFiles.failure("could not open", target) }
+            defer { close(file) }
+            let result: Int32 = bytes[start..<start + piece.count].withUnsafeBytes { pgb_write_all(file, $0.baseAddress, $0.count) }
+            guard result == 0 else { throw DurableFiles.failure("could not write", target) }
+            start += piece.count
         }
     }
 }
