@@ -119,7 +119,8 @@ def upgrade(cluster, options):
         expected = DEBIAN / str(cluster.new_version) / cluster.debian_name / "pg_hba.conf"
         expect(first.ask("SHOW hba_file") == str(expected), "Debian's configuration directory has not moved")
     expect_refusal(first.pgbastion("failover", "node3", "--yes", check=False), "node3")
-    first.pgbastion("switchover", "--to", "node2", "--yes")
+    # The rest of the switched segment may still count as lag.
+    first.pgbastion("switchover", "--to", "node2", "--max-lag", "64MiB", "--yes")
     sql(second, "INSERT INTO cache VALUES (1)")
     expect(int(sql(second, "SELECT nextval('orders_id_seq')")) > 20000, "the sequence went back")
     run_page(cluster, "Finalize")
