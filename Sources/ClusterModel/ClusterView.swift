@@ -67,6 +67,10 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var availableFeatureLevel: UInt32?
     /// The level at which the cluster was created; nil if that was by version 1.0.0.
     package var createdLevel: UInt32?
+    /// The last major upgrade of PostgreSQL.
+    package var postgresUpgrade: PostgresUpgrade?
+    /// The node whose data was upgraded by hand and waits to be accepted.
+    package var manuallyUpgradedNode: NodeName?
 
     package init(node: NodeName, clusterName: String, version: String) {
         self.node = node

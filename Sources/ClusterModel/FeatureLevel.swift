@@ -23,6 +23,8 @@ package enum FeatureLevel {
     package static let keptTimelines: UInt32 = 4
     /// A cluster with a primary can become a standby cluster.
     package static let demotion: UInt32 = 4
+    /// Major upgrades of PostgreSQL.
+    package static let postgresUpgrade: UInt32 = 4
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

@@ -78,6 +78,7 @@ extension BastionNode {
         case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
         case .demoteToStandby: UpgradeReadiness.refusal(requiring: FeatureLevel.demotion, committed: state.featureLevel)
         case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
+        case .upgradePostgres: UpgradeReadiness.refusal(requiring: FeatureLevel.postgresUpgrade, committed: state.featureLevel)
         case .setAccessRules, .enforceAccessRules, .rotateSecrets:
             UpgradeReadiness.refusal(requiring: FeatureLevel.accessRules, committed: state.featureLevel)
         default: nil

@@ -197,7 +197,8 @@ extension NodeAgent {
 
     /// AG20: a physical slot for every other data node. A replica tagged `nostream` neither gets nor keeps any.
     mutating func slots(_ c: AgentContext) -> AgentStep? {
-        let others: [NodeName] = c.state.dataNodes.map(\.name).filter { $0 != c.me }
+        // AG27: a replica that keeps the old version would only retain WAL.
+        let others: [NodeName] = c.state.dataNodes.map(\.name).filter { $0 != c.me && c.state.postgresUpgrade?.retains(node: $0) != true }
         let keepsSlots: Bool = c.isAppointed || !c.state.isTaggedNostream(c.me)
         let keep: [String] = others.filter { keepsSlots && !c.state.isTaggedNostream($0) }.map(\.slotName)
         let isDue = memory.slotsAt.map { c.now.since($0) >= .seconds(10) } ?? true

@@ -64,6 +64,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var isReplayingArchive: Bool?
     /// PX14; nil from a member that does not say.
     package var proxy: ProxyReport?
+    /// AG27; nil: it has done no step of a major upgrade since its daemon started.
+    package var upgrade: UpgradeReport?
 
     package init(node: NodeName, memberID: MemberID, version: String) {
         self.node = node

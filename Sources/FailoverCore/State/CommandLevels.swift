@@ -36,6 +36,7 @@ extension ClusterCommand {
         case .setSyncPolicy(_, let wanted): wanted > 1 ? FeatureLevel.synchronousNodeCount : FeatureLevel.first
         case .appendJournal: FeatureLevel.journals
         case .setAccessRules, .enforceAccessRules, .beginRotation, .finishRotation: FeatureLevel.accessRules
+        case .upgradePostgres: FeatureLevel.postgresUpgrade
         }
     }
 }

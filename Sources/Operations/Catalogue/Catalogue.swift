@@ -18,6 +18,8 @@ package enum Catalogue {
         ReplicationSlotsOperation.self, SlotDropOperation.self, ConnectionsOperation.self,
         RaftDigestOperation.self, RaftLogOperation.self, PostgresCheckpointOperation.self, StandbyPromoteOperation.self,
         StandbyDemoteOperation.self,
+        PostgresUpgradeOperation.self, PostgresUpgradeStatusOperation.self, PostgresUpgradeRollbackOperation.self,
+        PostgresUpgradeFinalizeOperation.self,
         PgconfigGetOperation.self, PgconfigSetOperation.self, PgconfigUnsetOperation.self, PgconfigDiffOperation.self,
         PgconfigPendingRestartOperation.self, StateExportOperation.self, AuditListOperation.self, AuditVerifyOperation.self,
         VIPStatusOperation.self, VIPReassertOperation.self,

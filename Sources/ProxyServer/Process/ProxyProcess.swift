@@ -161,8 +161,9 @@ package final class ProxyProcess {
         guard catchUp != nil else { return server.apply(table) }
         catchUp?.table = table
         let epoch: FencingToken = server.statistics.epoch
-        // A standby cluster has replicas only.
-        let serves: Bool = table.primary != nil || table.withoutPrimary == .hold || (epoch == .never && !table.replicas.isEmpty)
+        // A standby cluster has replicas only, and an epoch only if it was demoted.
+        let hasReplicas: Bool = !table.replicas.isEmpty && (epoch == .never || table.epoch > .never)
+        let serves: Bool = table.primary != nil || table.withoutPrimary == .hold || hasReplicas
         if serves, table.epoch >= epoch { resumeRouting(with: table) }
     }
 
