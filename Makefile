@@ -211,6 +211,9 @@ test-recovery: setup program
 test-migration: setup program
 	@$(MAKE) --no-print-directory lab-package
 	@Tests/run.sh "migration from Patroni" $(RUN_RECOVERY) '^migration\..*$(FILTER)'
+	@for script in $(if $(FILTER),,clients replicas features); do \
+		Tests/run.sh "what Patroni users rely on: $$script" Tests/Patroni/$$script.py $(PROGRAM) || exit 1; \
+	done
 
 # The package that the lab installs: fast instead of small.
 lab-package:
