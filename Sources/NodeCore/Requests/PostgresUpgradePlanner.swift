@@ -137,9 +137,13 @@ struct PostgresUpgradePlanner: RequestPlanner {
             "no_long_transaction", server.longestTransactionSeconds ?? 0 <= Self.maxTransactionSeconds,
             or: "a transaction has run for more than \(Int(Self.maxTransactionSeconds)) s", "see pg_stat_activity")
         review.ask("no_base_backup", !server.isBaseBackupRunning, or: "a base backup is running", "wait until it has ended")
+        let confirming: [NodeRecord] = state.dataNodes.filter { (node: NodeRecord) -> Bool in
+            upgrade.replicas.contains(node.name) && state.mayBeSynchronous(node, under: upgrade.primary)
+        }
         review.ask(
-            "upgrade.synchronous", state.synchronous.mode != .strict || upgrade.replicas.count >= state.synchronous.wanted,
-            or: "too few replicas would be left for synchronous mode strict", "add a replica, or use `--keep-none`")
+            "upgrade.synchronous", state.synchronous.mode != .strict || confirming.count >= state.synchronous.wanted,
+            or: "too few replicas that may be synchronous would be left for synchronous mode strict",
+            "add a replica, name another one with `--keep NODE`, or use `--keep-none`")
         // The new primary creates the members' slots and the permanent ones again, but no consumer can continue where it was.
         let members: Set<String> = Set(state.dataNodes.map(\.name.slotName))
         let lost: [String] = server.slots.filter { $0.isTemporary != true && !members.contains($0.name) }.map(\.name)
