@@ -21,8 +21,9 @@ struct PostgresUpgradePlanner: RequestPlanner {
                 return .refusal("one_primary", manual.problem, "run `\(manual.acceptCommand)`, or put the old data directory back")
             }
             isBlocked = upgrade?.suspendsFailover == true
-        case .reinitialize(let node, _, _, _), .restart(let node): isBlocked = isEarly || upgrade?.retains(node: node) == true
-        case .switchover, .pause, .addPeer, .removePeer, .fence, .drain, .tag, .patchPostgresParameters, .setAccessRules, .rotateSecrets:
+        case .reinitialize(let node, _, _, _), .restart(let node), .fence(let node):
+            isBlocked = isEarly || upgrade?.retains(node: node) == true
+        case .switchover, .pause, .addPeer, .removePeer, .drain, .tag, .patchPostgresParameters, .setAccessRules, .rotateSecrets:
             isBlocked = isEarly
         default: isBlocked = false
         }
@@ -170,6 +171,11 @@ struct PostgresUpgradePlanner: RequestPlanner {
             "upgrade.way_back", command != nil,
             or: upgrade.retained.map { "\"\($0)\" does not report data of the old version" } ?? "no replica keeps the old version",
             "see `pgbastion status`; without that replica, restore a backup")
+        if upgrade.wasPromoted, let name = upgrade.retained, let retained = state.nodes[name] {
+            review.ask(
+                "upgrade.way_back", !retained.drained, or: "\"\(name)\" is drained, so it cannot be promoted",
+                "run `pgbastion node undrain \(name)`")
+        }
         review.ask(
             "upgrade.no_new_writes", !upgrade.wasPromoted || discardsWrites,
             or: "PostgreSQL \(upgrade.to) may have accepted writes, which a rollback loses", "accept that with `--discard-writes`")
