@@ -25,6 +25,8 @@ struct PostgresUpgradePlanner: RequestPlanner {
             isBlocked = isEarly || upgrade?.retains(node: node) == true
         case .switchover, .pause, .addPeer, .removePeer, .drain, .tag, .patchPostgresParameters, .setAccessRules, .rotateSecrets:
             isBlocked = isEarly
+        // A standby cluster can neither finalize an upgrade nor roll it back.
+        case .demoteToStandby: isBlocked = upgrade?.isClosed == false
         default: isBlocked = false
         }
         guard isBlocked, let upgrade else { return nil }
