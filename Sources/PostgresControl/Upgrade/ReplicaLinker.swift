@@ -29,13 +29,15 @@ struct ReplicaLinker: Sendable {
             try linkFiles(of: directory)
         }
         for batch in manifest.batches(maximumBytes: Self.batchBytes) { try await fetch(pieces: batch, mode: mode & 0o640) }
-        for path in [new, new + "/pg_wal"] + swap.journal.tablespaces.values.sorted() { try DurableFiles.flushAll(on: path) }
+        try swap.flushNew()
     }
 
     /// This node's WAL directory and tablespaces need not be where the primary has them.
     private func makeDirectory(path: String, mode: mode_t) throws(BastionError) {
         let outside: String? = path == "pg_wal" ? swap.walDirectory(.new) : swap.journal.tablespaces[path]
-        try DurableFiles.makeDirectory(outside ?? new + "/" + path, mode: mode)
+        let target: String = outside ?? new + "/" + path
+        // `build` flushes everything at its end.
+        guard mkdir(target, mode) == 0 || errno == EEXIST else { throw DurableFiles.failure("could not make", target) }
         if let outside { try DurableFiles.link(new + "/" + path, to: outside) }
     }
 

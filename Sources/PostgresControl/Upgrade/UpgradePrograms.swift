@@ -52,7 +52,7 @@ struct UpgradePrograms: Sendable {
         try await run(old: input.dataDirectory, new: new, mode: mode, arguments: ["--check", "-p", "\(input.port)"], limit: .seconds(1800))
     }
 
-    /// It has no time limit of its own: the Raft leader has one for the whole pause.
+    /// It has no time limit of its own: the Raft leader has one for the whole pause. The caller must flush the result.
     func upgrade(old: String, new: String, mode: PostgresUpgrade.Mode) async throws(BastionError) {
         let rules: String = input.upgradeDirectory + "/pg_hba.conf"
         try DurableFiles.update("local all all trust\n", at: rules)
@@ -61,7 +61,7 @@ struct UpgradePrograms: Sendable {
             "config_file=" + layout.moved(from: input.dataDirectory, to: old).configFile, "data_directory=" + old, "hba_file=" + rules,
             "ssl=off", "archive_command=",
         ]
-        let arguments: [String] = ["-p", privatePort, "-o", try options(settings: settings + own), "--jobs=\(Self.jobs)"]
+        let arguments: [String] = ["-p", privatePort, "-o", try options(settings: settings + own), "--jobs=\(Self.jobs)", "--no-sync"]
         try await run(old: old, new: new, mode: mode, arguments: arguments, limit: nil)
         // The old files are deleted by `postgres upgrade-finalize`, and have other names by then.
         try DurableFiles.remove(input.upgradeDirectory + "/delete_old_cluster.sh")

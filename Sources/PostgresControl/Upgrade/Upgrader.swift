@@ -53,6 +53,8 @@ actor Upgrader: ServerComponent {
                     directory: swap.directory(.new), walDirectory: swap.walDirectory(.new), version: PostgresVersion(major: upgrade.to),
                     isDurable: true, session: session)
             }
+            // Otherwise `flushNew` would write this backlog while clients wait.
+            try DurableFiles.flushAll(on: input.dataDirectory)
             _ = try await session.query("CHECKPOINT", purpose: "run a checkpoint", within: Self.checkpointTimeout)
         } catch {
             try swap.deleteNew()
@@ -75,6 +77,7 @@ actor Upgrader: ServerComponent {
             try journal.write(stage: .retiring, input: input)
             try swap.putAside(as: .old)
             try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link)
+            try swap.flushNew()
             try ManifestWriter(upgrade: upgrade, oldVersion: journal.from, old: old, new: new).write()
             try copyConfiguration(into: new)
             try journal.write(stage: .installing, input: input)

@@ -14,6 +14,12 @@ struct VersionSwap: Sendable {
     /// Where a copy keeps its WAL while it is aside; nil without a separate WAL directory.
     func walDirectory(_ name: OwnedPath.UpgradeName) -> String? { journal.wal.map { inner(name, of: $0.path) } }
 
+    /// Flushes the disks of the new data directory while it is aside, which is faster than flushing each of its many small files.
+    func flushNew() throws(BastionError) {
+        let new: String = directory(.new)
+        for path in [new, new + "/pg_wal"] + journal.tablespaces.values.sorted() { try DurableFiles.flushAll(on: path) }
+    }
+
     /// Moves what is in place aside under this name. Its tablespaces stay.
     func putAside(as name: OwnedPath.UpgradeName) throws(BastionError) {
         if DataDirectory.state(place.path) == .present { try place.vacate(to: directory(name)) }
