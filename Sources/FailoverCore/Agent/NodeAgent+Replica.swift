@@ -110,8 +110,11 @@ extension NodeAgent {
         return streams && !isAwaited(c) ? [] : [.watchClosely]
     }
 
-    /// A switchover waits until this node has the last record of the old primary.
-    private func isAwaited(_ c: AgentContext) -> Bool { c.state.operation?.phase == .stop && c.state.operation?.to == c.me }
+    /// A switchover or a major upgrade waits until this node has the last record of the old primary.
+    private func isAwaited(_ c: AgentContext) -> Bool {
+        if let upgrade = c.state.postgresUpgrade, upgrade.phase == .stop { return true }
+        return c.state.operation?.phase == .stop && c.state.operation?.to == c.me
+    }
 
     /// After a failover: PostgreSQL connects to the new primary only when everything it has is replayed, and until this replica streams
     /// no commit is acknowledged there.
