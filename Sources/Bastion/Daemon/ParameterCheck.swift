@@ -24,9 +24,8 @@ enum ParameterCheck {
 
     /// Only logged: the daemon of a running cluster must start in any case.
     static func logLocalProblems(configuration: NodeConfiguration, log: @escaping @Sendable (NodeEvent) -> Void) {
-        guard let postgres = configuration.postgresql, let directory = postgres.binDirectory, !postgres.localParameters.isEmpty else {
-            return
-        }
+        guard let postgres = configuration.postgresql, let directory = configuration.programDirectory, !postgres.localParameters.isEmpty
+        else { return }
         Task {
             let messages: [String]
             do throws(BastionError) {
