@@ -21,9 +21,12 @@ struct PostgresUpgradePlanner: RequestPlanner {
                 return .refusal("one_primary", manual.problem, "run `\(manual.acceptCommand)`, or put the old data directory back")
             }
             isBlocked = upgrade?.suspendsFailover == true
-        case .reinitialize(let node, _, _, _), .restart(let node): isBlocked = isEarly || upgrade?.retains(node: node) == true
-        case .switchover, .pause, .addPeer, .removePeer, .fence, .drain, .tag, .patchPostgresParameters, .setAccessRules, .rotateSecrets:
+        case .reinitialize(let node, _, _, _), .restart(let node), .fence(let node):
+            isBlocked = isEarly || upgrade?.retains(node: node) == true
+        case .switchover, .pause, .addPeer, .removePeer, .drain, .tag, .patchPostgresParameters, .setAccessRules, .rotateSecrets:
             isBlocked = isEarly
+        // A standby cluster can neither finalize an upgrade nor roll it back.
+        case .demoteToStandby: isBlocked = upgrade?.isClosed == false
         default: isBlocked = false
         }
         guard isBlocked, let upgrade else { return nil }
@@ -137,9 +140,13 @@ struct PostgresUpgradePlanner: RequestPlanner {
             "no_long_transaction", server.longestTransactionSeconds ?? 0 <= Self.maxTransactionSeconds,
             or: "a transaction has run for more than \(Int(Self.maxTransactionSeconds)) s", "see pg_stat_activity")
         review.ask("no_base_backup", !server.isBaseBackupRunning, or: "a base backup is running", "wait until it has ended")
+        let confirming: [NodeRecord] = state.dataNodes.filter { (node: NodeRecord) -> Bool in
+            upgrade.replicas.contains(node.name) && state.mayBeSynchronous(node, under: upgrade.primary)
+        }
         review.ask(
-            "upgrade.synchronous", state.synchronous.mode != .strict || upgrade.replicas.count >= state.synchronous.wanted,
-            or: "too few replicas would be left for synchronous mode strict", "add a replica, or use `--keep-none`")
+            "upgrade.synchronous", state.synchronous.mode != .strict || confirming.count >= state.synchronous.wanted,
+            or: "too few replicas that may be synchronous would be left for synchronous mode strict",
+            "add a replica, name another one with `--keep NODE`, or use `--keep-none`")
         // The new primary creates the members' slots and the permanent ones again, but no consumer can continue where it was.
         let members: Set<String> = Set(state.dataNodes.map(\.name.slotName))
         let lost: [String] = server.slots.filter { $0.isTemporary != true && !members.contains($0.name) }.map(\.name)
@@ -166,6 +173,11 @@ struct PostgresUpgradePlanner: RequestPlanner {
             "upgrade.way_back", command != nil,
             or: upgrade.retained.map { "\"\($0)\" does not report data of the old version" } ?? "no replica keeps the old version",
             "see `pgbastion status`; without that replica, restore a backup")
+        if upgrade.wasPromoted, let name = upgrade.retained, let retained = state.nodes[name] {
+            review.ask(
+                "upgrade.way_back", !retained.drained, or: "\"\(name)\" is drained, so it cannot be promoted",
+                "run `pgbastion node undrain \(name)`")
+        }
         review.ask(
             "upgrade.no_new_writes", !upgrade.wasPromoted || discardsWrites,
             or: "PostgreSQL \(upgrade.to) may have accepted writes, which a rollback loses", "accept that with `--discard-writes`")
