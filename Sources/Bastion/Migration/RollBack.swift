@@ -24,6 +24,10 @@ struct RollBack {
         }
         if !record.mayLeave {
             if site.hasRaftState { try await obtainLeave() }
+            if site.hasRaftState, !site.isStandby, configuration.raft.join {
+                let inForce: InheritedStandbys? = try await standbysInForce()
+                record.standbys = inForce ?? record.standbys
+            }
             record.mayLeave = true
             try await site.asServiceUser { [record] () throws(BastionError) in try record.save(for: configuration) }
         }
@@ -112,6 +116,23 @@ struct RollBack {
         throw BastionError(
             .preconditionFailed, "the primary \"\(primary)\" is still managed by pgbastion", detail: "Nothing was changed.",
             hint: "run `pgbastion migrate step roll-back` on \(primary) first, then repeat this step")
+    }
+
+    /// Safety: a former replica's record lacks the members that had left Patroni before it, so that of the last one names no standby.
+    ///
+    /// - Returns: nil if the cluster does not replicate synchronously.
+    private func standbysInForce() async throws(BastionError) -> InheritedStandbys? {
+        let state: JSONValue = try await site.ask(operation: "state.export")
+        guard let mode = state.text(at: "synchronous.mode"), mode != "off" else { return nil }
+        let members: [JSONValue] = state["nodes"]?.elements ?? []
+        var nodes: [NodeName] = []
+        for member in members {
+            guard let text = member.text(at: "name"), text != site.name, let name = NodeName(text) else { continue }
+            if member.text(at: "role") != "witness", member.member(at: "tags.nosync")?.isOn != true { nodes.append(name) }
+        }
+        guard !nodes.isEmpty else { return nil }
+        let count: Int = Int(state.text(at: "synchronous.required") ?? "") ?? 1
+        return InheritedStandbys(nodes: nodes, required: min(max(count, 1), nodes.count))
     }
 
     private var notPrimary: BastionError {
