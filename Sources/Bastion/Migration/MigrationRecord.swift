@@ -2,6 +2,7 @@ import ClusterModel
 import ConfigFiles
 import FailoverCore
 import Glibc
+import PostgresControl
 
 /// What a node remembers from its take-over until the migration is finished or rolled back. The saved files lie beside it.
 struct MigrationRecord: Sendable, Codable {
@@ -19,7 +20,7 @@ struct MigrationRecord: Sendable, Codable {
     /// A rollback has established that no other node will be promoted, and that this one may leave the cluster.
     var mayLeave: Bool = false
 
-    static let directoryName: String = "patroni-migration"
+    static let directoryName: String = PatroniFiles.migrationDirectoryName
 
     static func directory(for configuration: NodeConfiguration) -> String { configuration.node.stateDirectory + "/" + directoryName }
 

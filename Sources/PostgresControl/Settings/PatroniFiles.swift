@@ -6,6 +6,8 @@ import Glibc
 package struct PatroniFiles: Sendable {
     /// Patroni's copy of its dynamic configuration, in the data directory.
     package static let dynamicFileName: String = "patroni.dynamic.json"
+    /// In the state directory, from a node's take-over until the migration is finished or rolled back.
+    package static let migrationDirectoryName: String = "patroni-migration"
     private static let standbyNames: String = "synchronous_standby_names"
     private static let holdMark: String = "# pgbastion: until Patroni names its synchronous standbys"
     private static let patroniComments: Set<String> = [

@@ -60,6 +60,10 @@ actor UpgradeChecker: ServerComponent {
 
     /// Safety: a rollback deletes what lies under these names, so nothing may be there before.
     static func fileProblem(to: Int, input: PostgresSettingsInput) throws(BastionError) -> String? {
+        // Its rollback would stop the new server, and Patroni knows only the old programs and system identifier.
+        if DurableFiles.exists(input.stateDirectory + "/" + PatroniFiles.migrationDirectoryName) {
+            return "the migration from Patroni is not finished; finish it first"
+        }
         let place: DataPlace = DataPlace(input.dataDirectory)
         var taken: [String] = [input.upgradeJournalFile, place.aside(OwnedPath.UpgradeName.old.rawValue)]
         for outside in try OutsidePlace.all(of: place.path) {
