@@ -36,7 +36,8 @@ import Testing
 
     @Test func `a Patroni whose configuration cannot be read controls a data directory that has its files`() throws {
         let manager = try #require(process("patroni", try folder.write("a: &x 1\n", to: "patroni.yml")))
-        #expect(!manager.controls(dataDirectory: folder.path + "/data"))
+        try folder.write("", to: "data/postgresql.base.conf")
+        #expect(!manager.controls(dataDirectory: folder.path + "/data"), "that file outlives a migration")
         try folder.write("{}", to: "data/patroni.dynamic.json")
         #expect(manager.controls(dataDirectory: folder.path + "/data"))
     }

@@ -77,13 +77,15 @@ struct ManagerProcess: Sendable {
             let hasMark: Bool = marks.isEmpty || marks.contains { access("\(dataDirectory)/\($0)", F_OK) == 0 }
             return hasMark && ours != nil && ours?.st_uid == MachineInspection.status("/proc/\(pid)")?.st_uid
         }
-        guard let ours, let theirs = MachineInspection.status(root + configured) else { return ours == nil && configured == dataDirectory }
+        // The same path proves nothing if only one of the two sees a directory there: it may run in a container.
+        guard let theirs = MachineInspection.status(root + configured) else { return ours == nil && configured == dataDirectory }
+        guard let ours else { return false }
         return ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino
     }
 
     private var marks: [String] {
         switch kind {
-        case .patroni: ["patroni.dynamic.json", "postgresql.base.conf"]
+        case .patroni: ["patroni.dynamic.json"]
         case .autoFailover: ["postgresql-auto-failover.conf"]
         case .repmgrd: []
         }
