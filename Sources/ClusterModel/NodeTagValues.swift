@@ -113,6 +113,9 @@ package struct NodeTagValues: Sendable, Codable, Hashable {
         var result: NodeTagValues = self
         result.custom = nil
         if featureLevel < FeatureLevel.nostream { result.nostream = nil }
+        if featureLevel < FeatureLevel.nodeNames, let text = replicatefrom, let source = NodeName(text), !source.isDNSLabel {
+            result.replicatefrom = nil
+        }
         return result
     }
 
