@@ -25,7 +25,7 @@ extension ClusterState {
     /// A standby cluster that had a primary. LE8: that primary released the last token.
     package var isDemoted: Bool { isStandby && standby?.demotion != nil }
 
-    func hasDiverged(data: DataID?) -> Bool { isDemoted && standby?.demotion?.divergedData.contains { $0 == data } == true }
+    package func hasDiverged(data: DataID?) -> Bool { isDemoted && standby?.demotion?.divergedData.contains { $0 == data } == true }
 
     /// Leaves the state of a cluster that was created as a standby cluster, except that tokens and timeline numbers go on.
     mutating func demoteCluster(operationID: String, end: WALPosition, divergence: String?, at time: Int64) throws(Rejection) {
