@@ -70,6 +70,17 @@ import Testing
         #expect(failure(upgraded.ask("a", newer))?.checks.first?.id == "upgrade.finalized")
     }
 
+    @Test func `a cluster is not demoted before its major upgrade is finalized (AG27)`() throws {
+        var state: ClusterState = try TestNodes("a").state("a")
+        state.postgresUpgrade = PostgresUpgrade(
+            id: "up", from: 15, to: 17, mode: nil, primary: name("a"), token: FencingToken.never, oldSystemIdentifier: 1)
+        state.postgresUpgrade?.phase = .upgraded
+        state.nodes[name("a")]?.kind = .data
+        let bench: TestNodes = try TestNodes(restored: state, on: "a")
+        let request: ClusterRequest = .demoteToStandby(StandbyUpstream(host: "green", port: 5434, slot: nil))
+        #expect(failure(bench.ask("a", request))?.checks.first?.id == "no_operation_in_progress")
+    }
+
     @Test func `a hold outside its limits is refused`() throws {
         let bench = try two()
         for seconds in [Double.nan, .infinity, -1, 0.5, 601, 1e300] {

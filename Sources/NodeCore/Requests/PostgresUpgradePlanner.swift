@@ -24,6 +24,8 @@ struct PostgresUpgradePlanner: RequestPlanner {
         case .reinitialize(let node, _, _, _), .restart(let node): isBlocked = isEarly || upgrade?.retains(node: node) == true
         case .switchover, .pause, .addPeer, .removePeer, .fence, .drain, .tag, .patchPostgresParameters, .setAccessRules, .rotateSecrets:
             isBlocked = isEarly
+        // Without a primary the upgrade could be neither finalized nor rolled back.
+        case .demoteToStandby: isBlocked = upgrade?.isClosed == false
         default: isBlocked = false
         }
         guard isBlocked, let upgrade else { return nil }
