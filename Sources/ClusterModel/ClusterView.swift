@@ -65,8 +65,6 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var featureLevel: UInt32?
     /// The level that `upgrade finalize` would commit now; nil if it would change nothing or be refused.
     package var availableFeatureLevel: UInt32?
-    /// The level at which the cluster was created; nil if that was by version 1.0.0.
-    package var createdLevel: UInt32?
     /// The last major upgrade of PostgreSQL.
     package var postgresUpgrade: PostgresUpgrade?
     /// The node whose data was upgraded by hand and waits to be accepted.

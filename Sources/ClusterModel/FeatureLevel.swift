@@ -15,8 +15,6 @@ package enum FeatureLevel {
     package static let synchronousNodeCount: UInt32 = 4
     /// The tag `nostream`.
     package static let nostream: UInt32 = 4
-    /// A cluster that was created at this level has `api.patroni_compatibility` on by default.
-    package static let patroniCompatibility: UInt32 = 4
     /// Managed settings are judged by `SettingScope`, not by their spelling.
     package static let settingScopes: UInt32 = 4
     /// Abandoned promotions do not push the timelines that served out of the state.

@@ -14,7 +14,7 @@ struct TestAPI {
     init(
         _ gateway: RecordedGateway = RecordedGateway(ExampleCluster.healthy), token: String? = "s3cret",
         named: [AccessControl.NamedToken] = [], protectReads: Bool = false, now: @escaping @Sendable () -> Double = { 0 },
-        patroniCompatibility: Bool? = nil,
+        patroniCompatibility: Bool = false,
         reload: @escaping @Sendable () async throws(BastionError) -> APINode.ReloadOutcome = {
             () throws(BastionError) in
             APINode.ReloadOutcome(applied: ["log.level"], needsRestart: ["api.port"])

@@ -6,7 +6,7 @@ import Testing
 /// What `api.patroni_compatibility` changes, and what it leaves. `Tests/Patroni/clients.py` asks the real clients.
 @Suite struct PatroniCompatibilityTests {
     /// node3, a replica that is 1.2 MiB behind, answers.
-    private func replica(setting: Bool? = true, _ change: (inout ClusterView) -> Void = { _ in }) -> TestAPI {
+    private func replica(setting: Bool = true, _ change: (inout ClusterView) -> Void = { _ in }) -> TestAPI {
         let gateway = example { view in
             view.node = ExampleCluster.name("node3")
             view.primary?.leaseRemainingSeconds = nil
@@ -19,15 +19,9 @@ import Testing
         try await api.json("GET", "/cluster")["members"]?.elements?.map { $0[field] } ?? []
     }
 
-    @Test(
-        arguments: [(nil, nil, false), (nil, 4, true), (true, nil, true), (false, 4, false)] as [(Bool?, UInt32?, Bool)])
-    func `X13 an upgraded cluster keeps its released answers until the file says otherwise`(
-        setting: Bool?, createdLevel: UInt32?, isCompatible: Bool
-    ) async throws {
-        let api: TestAPI = replica(setting: setting) { view in
-            (view.createdLevel, view.featureLevel) = (createdLevel, 4)
-            view.history[0].parent = TimelineID(1)
-        }
+    @Test(arguments: [true, false])
+    func `X13 the released answers stay until the file says otherwise`(isCompatible: Bool) async throws {
+        let api: TestAPI = replica(setting: isCompatible) { $0.history[0].parent = TimelineID(1) }
         #expect(try await members("role", api).last == .string(isCompatible ? "quorum_standby" : "replica"))
         #expect(try await api.json("GET", "/patroni")["patroni"]?["version"] == .string(isCompatible ? "4.1.5" : "1.2.0"))
         #expect(try await (api.json("GET", "/config")["captured_at"] == nil) == isCompatible)
@@ -36,8 +30,8 @@ import Testing
     }
 
     @Test func `E07 GET health changes its meaning only when the file asks for it`() async {
-        for (setting, status) in [(nil, 503), (true, 200)] as [(Bool?, Int)] {
-            let api: TestAPI = replica(setting: setting) { ($0.createdLevel, $0.health.status) = (4, "no_quorum") }
+        for (setting, status) in [(false, 503), (true, 200)] {
+            let api: TestAPI = replica(setting: setting) { $0.health.status = "no_quorum" }
             #expect(await api.send("GET", "/health").status == status)
             #expect(await api.send("OPTIONS", "/health").status == 200)
         }

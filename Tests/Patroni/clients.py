@@ -223,7 +223,8 @@ def every_check_ran(_, clients):
 def test(directory, programs, tools):
     cluster = LoopbackCluster("main", directory, programs, nodes=3, extra="synchronous: {named_standbys: false}\n")
     standby = LoopbackCluster("standby", directory, programs, nodes=1)
-    cluster.edit("api: {", "api: {patroni_compatibility: true, ", reload=False)
+    for each in (cluster, standby):
+        each.edit("api: {", "api: {patroni_compatibility: true, ", reload=False)
     for node, site in zip(cluster.nodes[1:], ("east", "west"), strict=True):
         cluster.edit("node: {", f"node: {{tags: {{custom: {{dc: {site}}}}}, ", nodes=[node], reload=False)
     clients = Clients(directory, tools, cluster.nodes + standby.nodes)

@@ -58,8 +58,7 @@ extension NodeConfiguration {
         package var requiresTLS = false
         package var socket = "/run/pgbastion/api.sock"
         package var protectReads = false
-        /// nil: as the cluster's age says (decision 0057).
-        package var patroniCompatibility: Bool?
+        package var patroniCompatibility: Bool = false
 
         /// nil: the certificate that the node makes for itself.
         package var tls: TransportSecurity? { certificates.complete }
@@ -173,10 +172,8 @@ extension ConfigurationKey {
             follows: "node.run_dir"),
         Self("api.protect_reads", \.api.protectReads, .flag, "reads need the token as well; probes stay open"),
         Self(
-            "api.patroni_compatibility", \.api.patroniCompatibility, .optional(.flag),
-            "probes, /cluster, /patroni, /config and /history answer as Patroni's do; true also changes the status of GET /health",
-            [.reload, .cluster], standard: "on, except for GET /health, in a cluster created by 1.1.0 or later; else off",
-            example: "true"),
+            "api.patroni_compatibility", \.api.patroniCompatibility, .flag,
+            "probes, /health, /cluster, /patroni, /config and /history answer as Patroni's do", [.reload, .cluster]),
         Self("metrics.port", \.metrics.port, .port, "metrics page, over plain HTTP and TLS alike"),
         Self(
             "metrics.bind_address", \.metrics.bindAddresses, .addresses, "where the metrics page is open; needs no token",

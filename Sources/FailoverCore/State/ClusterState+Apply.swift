@@ -54,7 +54,6 @@ extension ClusterState {
         case .initCluster(let id, let epoch, let name, let lease, let level):
             try initCluster(id: id, epoch: epoch, name: name, leaseMilliseconds: lease)
             cluster?.finalizedLevel = level
-            cluster?.createdLevel = level
         case .finalizeUpgrade(let level):
             guard level > featureLevel else { throw Rejection("RA20", "the feature level is already \(featureLevel)") }
             accessEnforcement = enforcesAccessRules

@@ -110,8 +110,6 @@ package struct ClusterIdentity: Sendable, Codable, Hashable {
     package var programs: UInt32?
     /// The `FeatureLevel` at which the cluster was created or last finalized; nil if it was created by version 1.0.0 and never finalized.
     package var finalizedLevel: UInt32?
-    /// The `FeatureLevel` at which the cluster was created; nil if it was created by version 1.0.0.
-    package var createdLevel: UInt32?
     /// The cluster that this one was restored or recovered from.
     package var parentID: ClusterID?
     package init(id: ClusterID, epoch: UInt32, name: String, features: UInt32 = 1) {

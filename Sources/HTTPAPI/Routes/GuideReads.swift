@@ -91,7 +91,7 @@ enum GuideReads {
     private static func health(_ call: RouteCall) async throws(BastionError) -> APIResponse {
         let cluster: PatroniView = await call.patroniView()
         let report = HealthReport(cluster.view)
-        let asksAsPatroni: Bool = call.request.method == "OPTIONS" || call.node.patroniCompatibility() == true
+        let asksAsPatroni: Bool = call.request.method == "OPTIONS" || call.node.patroniCompatibility()
         return try .json(report, status: (asksAsPatroni ? cluster.isRunning : report.status == "ok") ? 200 : 503)
     }
 

@@ -32,8 +32,8 @@ package struct APINode: Sendable {
     package var archive: @Sendable (ArchiveRequest, RequestMetadata) async throws(BastionError) -> BuiltArchive = {
         _, _ throws(BastionError) in throw BastionError(.unavailable, "this node builds no archives")
     }
-    /// `api.patroni_compatibility` at this moment; nil: the file does not say.
-    package var patroniCompatibility: @Sendable () -> Bool? = { nil }
+    /// `api.patroni_compatibility` at this moment.
+    package var patroniCompatibility: @Sendable () -> Bool = { false }
     /// Metrics 21 and 22: method, route template, status, seconds.
     package var recordRequest: @Sendable (String, String, Int, Double) -> Void
 

@@ -73,7 +73,7 @@ struct RouteCall: Sendable {
     /// False when the node shall answer itself (Q06).
     var forward: Bool { request.header("x-pgbastion-forward")?.lowercased() != "never" }
 
-    func patroniView() async -> PatroniView { PatroniView(view: await gateway.view(), setting: node.patroniCompatibility()) }
+    func patroniView() async -> PatroniView { PatroniView(view: await gateway.view(), isCompatible: node.patroniCompatibility()) }
 
     /// Refuses what the token's role does not cover once it is known which fields are given.
     func require(_ definition: OperationDefinition, given: [String], overrides: [String] = []) throws(BastionError) {

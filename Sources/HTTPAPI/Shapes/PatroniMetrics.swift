@@ -4,7 +4,7 @@ import ClusterModel
 enum PatroniMetrics {
     static func text(of cluster: PatroniView) -> String {
         // The names are new here, so no released value depends on the setting.
-        let node: PatroniShape = PatroniShape(PatroniView(view: cluster.view, setting: true))
+        let node: PatroniShape = PatroniShape(PatroniView(view: cluster.view, isCompatible: true))
         let (major, minor, patch) = PatroniView.apiVersion
         let flags: [(name: String, isSet: Bool)] = [
             ("postgres_running", cluster.isRunning), ("primary", node.role == .primary), ("standby_leader", node.role == .standbyLeader),

@@ -15,12 +15,6 @@ struct PatroniView: Sendable {
     /// Whether fields and routes that version 1.0.0 had take Patroni's values.
     let isCompatible: Bool
 
-    /// - Parameter setting: `api.patroni_compatibility`; nil if the file does not say.
-    init(view: ClusterView, setting: Bool?) {
-        self.view = view
-        isCompatible = setting ?? (view.createdLevel ?? 0 >= FeatureLevel.patroniCompatibility)
-    }
-
     var own: NodeView? { view.node(named: view.node) }
 
     // MARK: Roles

@@ -54,7 +54,6 @@ struct ClusterViewBuilder {
         if state.cluster != nil, state.featureLevel < FeatureLevel.supported, observed.upgradeReadiness.finalizeRefusal == nil {
             v.availableFeatureLevel = FeatureLevel.supported
         }
-        v.createdLevel = state.cluster?.createdLevel
         v.standby = observed.standbyView
         v.hold = state.hold.flatMap { hold in
             state.primary.map {
