@@ -3,7 +3,7 @@
 import contextlib
 
 from cluster import wait
-from deployment import DATABASE, PASSWORD, USER, expect, run, self_signed_certificate
+from deployment import DATABASE, DEFAULT_RULES, PASSWORD, USER, expect, run, self_signed_certificate
 from protocol import Connection
 
 
@@ -44,6 +44,8 @@ def certificates(deployment, options):
         direct = f"{string} sslnegotiation=direct channel_binding=require"
         expect(run(options.newest_psql, "-XAtw", "-c", "SELECT 1", direct) == "1", "direct TLS does not work")
 
+        # `set_rules` leaves a `trust` rule behind, under which the proxy must refuse what it cannot inspect.
+        deployment.apply_rules(DEFAULT_RULES)
         reload("tls_mode: passthrough, ")
         wait("TLS passes through", 20, is_opaque)
         expect(serves(deployment.authority), "a session that passes through does not work")

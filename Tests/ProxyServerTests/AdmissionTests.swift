@@ -104,6 +104,19 @@ import Testing
             #expect(try await ProxyClient.session(fixture.primaryPort, from: "127.0.0.9").end()["M"] == "expected a PROXY protocol header")
         }
     }
+
+    @Test func `a rule for client certificates lets TLS through, also to a server with the generated certificate`() async throws {
+        try await ProxyFixture.run(encryptionAnswer: "S") { fixture in
+            var table = fixture.table()
+            (table.enforcesAccess, table.isPlain) = (true, true)
+            let access = try ServerAccess(text: "hostssl all all all cert", tls: .clusterCertificate)
+            fixture.proxy.setAccess([ProxyFixture.name(1): access])
+            fixture.proxy.apply(table)
+            let client = try await ProxyClient.connect(fixture.primaryPort)
+            client.send(Wire.sslRequest)
+            try await client.record.wait("the server's answer") { $0.text == "S" }
+        }
+    }
 }
 
 /// The role of RFC 7677's example, whose password is "pencil".
@@ -127,17 +140,4 @@ enum Pencil {
     }
 
     static func keys() throws -> Scram.Keys { try exchange().keys }
-
-    @Test func `a rule for client certificates lets TLS through, also to a server with the generated certificate`() async throws {
-        try await ProxyFixture.run(encryptionAnswer: "S") { fixture in
-            var table = fixture.table()
-            (table.enforcesAccess, table.isPlain) = (true, true)
-            let access = try ServerAccess(text: "hostssl all all all cert", tls: .clusterCertificate)
-            fixture.proxy.setAccess([ProxyFixture.name(1): access])
-            fixture.proxy.apply(table)
-            let client = try await ProxyClient.connect(fixture.primaryPort)
-            client.send(Wire.sslRequest)
-            try await client.record.wait("the server's answer") { $0.text == "S" }
-        }
-    }
 }
