@@ -57,7 +57,8 @@ done
 # The coverage phase alone makes thousands of requests: a short run leaves it out.
 phases=coverage,fuzzing
 [ "$examples" -le 1 ] && phases=fuzzing
-"$venv/bin/schemathesis" --config-file Tests/Conformance/schemathesis.toml run "http://127.0.0.1:$forward/openapi.json" \
+PYTHONDONTWRITEBYTECODE=1 SCHEMATHESIS_HOOKS=Tests/Conformance/checks.py \
+    "$venv/bin/schemathesis" --config-file Tests/Conformance/schemathesis.toml run "http://127.0.0.1:$forward/openapi.json" \
     --max-examples "$examples" --seed 1 --mode all --workers 1 --phases "$phases" >"$work/report.txt" 2>&1
 result=$?
 sed -n '/=== FAILURES ===/,$p' "$work/report.txt" | head -"${LINES_SHOWN:-400}"
