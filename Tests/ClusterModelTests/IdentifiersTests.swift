@@ -17,7 +17,7 @@ import Testing
     @Test func `a wrong node name in JSON is an error`() throws {
         let names = try JSONDecoder().decode([NodeName].self, from: Data("[\"n1\"]".utf8))
         #expect(names.map(\.rawValue) == ["n1"])
-        #expect(throws: DecodingError.self) { try JSONDecoder().decode([NodeName].self, from: Data("[\"N1\"]".utf8)) }
+        #expect(throws: DecodingError.self) { try JSONDecoder().decode([NodeName].self, from: Data("[\"n 1\"]".utf8)) }
     }
 
     @Test func `node names are keys of JSON objects`() throws {

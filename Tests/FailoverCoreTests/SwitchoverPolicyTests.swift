@@ -179,10 +179,11 @@ import Testing
         let bench = switching()
         for node in Array(bench.reports.keys) { bench.reports[node]?.proxy = ProxyReport(stage: nil, movesSessions: true) }
         bench.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": nil]
-        #expect(bench.decide().command == nil)
-        bench.wait(9_000)
-        #expect(bench.decide().command == nil)
-        bench.wait(1_000)
+        for _ in 0..<10 {
+            #expect(bench.decide().command == nil)
+            bench.wait(1_000)
+            bench.renew()
+        }
         #expect(bench.step().advancedTo == .hold)
     }
 }

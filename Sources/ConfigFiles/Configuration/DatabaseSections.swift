@@ -94,7 +94,7 @@ extension ConfigurationKey {
             "when set, pgbastion starts, stops and supervises this server", example: "/var/lib/postgresql/16/main"),
         Self(
             "postgresql.upgrade_bin_dir", \.postgresql, \.upgradeBinDirectory, .optional(.path),
-            "directory of the new version's programs for `postgres upgrade`", .reload,
+            "directory of the new version's programs in a major upgrade", .reload,
             standard: "postgresql.bin_dir with the new version's number", example: "/usr/lib/postgresql/18/bin"),
         Self(
             "postgresql.connect_dsn", \.postgresql, \.connection, .connection,

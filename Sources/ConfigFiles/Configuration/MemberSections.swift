@@ -80,7 +80,7 @@ extension ConfigurationKey {
 
     static let nodeKeys: [ConfigurationKey] = [
         Self(
-            "node.name", \.node.name, .nodeName, "name in the cluster; its replication slot has it in lower case, with _ for - and .", .required,
+            "node.name", \.node.name, .nodeName, "name in the cluster; its slot name is in lower case, with _ for - and dots", .required,
             example: "node1"),
         Self(
             "node.address", \.node.address, .host,
