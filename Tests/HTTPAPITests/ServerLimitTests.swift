@@ -15,9 +15,10 @@ import Testing
         try await withServer(tls: tls, limits: limits) { bound, _ in try await body(try #require(bound.api.first).port) }
     }
 
-    /// Status and document of an answer; nil when the connection ended without one, or it is an archive or a page.
+    /// Status and document of an answer; nil when the connection ended without one, or it is an archive, a page or metrics.
     private func parsed(_ answer: String) throws -> (status: Int, body: JSONValue)? {
-        let isOther = ["application/gzip", "text/html"].contains { answer.lowercased().contains("content-type: \($0)") }
+        let others = ["application/gzip", "text/html", "text/plain; version=0.0.4"]
+        let isOther = others.contains { answer.lowercased().contains("content-type: \($0)") }
         guard !answer.isEmpty, !isOther else { return nil }
         let status = try #require(Int(answer.dropFirst(9).prefix(3)), "\(answer)")
         let parts = answer.split(separator: "\r\n\r\n", maxSplits: 1, omittingEmptySubsequences: false)
