@@ -27,6 +27,9 @@ import Waiting
 
     @Test func `who writes is told when the other side reads nothing`() async throws {
         try await withConnection { client, server in
+            // A server that stops reading during the handshake would leave all writes in the TLS handler, not in the channel.
+            try await client.channel.writeAndFlush(ByteBuffer(bytes: [9]))
+            #expect(await Eventually.holds { server.witness.notes.bytes.count == 1 })
             try await server.channel.setOption(.autoRead, value: false).get()
             let piece = ByteBuffer(bytes: [UInt8](repeating: 9, count: 100_000))
             var written = 0
@@ -37,7 +40,7 @@ import Waiting
                 written += piece.readableBytes
             }
             #expect(written < 100_000_000, "the channel never said that it is full")
-            let total = written
+            let total = written + 1
             try await server.channel.setOption(.autoRead, value: true).get()
             #expect(await Eventually.holds { server.witness.notes.bytes.count == total })
             #expect(await Eventually.holds { client.channel.isWritable })
