@@ -157,6 +157,10 @@ class PatroniCluster:
         """Patroni manages every node, is not paused, and PostgreSQL waits for the standbys that Patroni names."""
 
         def is_managed():
+            # Patroni restarts a replica to copy a slot, and etcd learns of that only at the end of its loop.
+            for node in self.nodes:
+                own = node.run("curl -s http://localhost:8008/patroni", check=False, log=False)
+                expect('"state": "running"' in own, f"Patroni on {node.name} says {own}")
             view = self.view()
             running = sorted(member["name"] for member in view["members"] if member["state"] in ("running", "streaming"))
             expect(running == sorted(self.names) and not view.get("pause"), f"Patroni says {view}")
