@@ -134,6 +134,7 @@ def nostream_is_taken_back(cluster):
 
 def test(directory, programs, _):
     cluster = LoopbackCluster("main", directory, programs, nodes=3, extra="synchronous: {mode: strict, node_count: 2}\n")
+    cluster.edit("api: {", "api: {patroni_compatibility: true, ", reload=False)
     return cluster.run_steps([
         strict_waits_for_two_after_a_failover, quorum_waits_for_those_that_are_left, nostream_needs_an_archive,
         nostream_replays_the_archive, nostream_follows_a_failover_and_is_cloned, nostream_is_taken_back,
