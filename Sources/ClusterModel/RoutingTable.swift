@@ -23,6 +23,11 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     package var switchover: Switchover?
     /// AG27: how long sessions are held while a major upgrade runs; nil otherwise.
     package var upgradeHoldLimit: Duration?
+    /// AG27: the id of a major upgrade that waits for open transactions. Its sessions do not move: they end with their server.
+    package var drainingUpgrade: String?
+
+    /// PX14: the id of the operation that waits for sessions to become idle.
+    package var drainingOperation: String? { switchover?.id ?? drainingUpgrade }
 
     package struct Switchover: Sendable, Hashable, Codable {
         package var id: String

@@ -197,15 +197,15 @@ final class RouteBoard: Sendable {
         }
     }
 
-    /// PX14: what a running switchover waits for; nil without one.
+    /// PX14: what a running switchover or major upgrade waits for; nil without one.
     var switchoverStage: SwitchoverStage? {
-        state.withLock { state in state.table.switchover.map { SwitchoverStage(id: $0.id, isDrained: state.isHolding) } }
+        state.withLock { state in state.table.drainingOperation.map { SwitchoverStage(id: $0, isDrained: state.isHolding) } }
     }
 
     /// - Returns: Whether `loop` was the last to reach the stage.
     func noteReached(_ stage: SwitchoverStage, by loop: ObjectIdentifier) -> Bool {
         state.withLock { state in
-            guard state.table.switchover?.id == stage.id, state.isHolding == stage.isDrained else { return false }
+            guard state.table.drainingOperation == stage.id, state.isHolding == stage.isDrained else { return false }
             if state.reached?.stage != stage { state.reached = (stage, []) }
             return state.reached?.loops.insert(loop).inserted == true && state.reached?.loops.count == loopCount
         }

@@ -52,6 +52,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [PostgresUpgrade.Phase.prepare, .hold, .stop, .convert])
+    func `a major upgrade waits for open transactions, and moves no session (AG27)`(_ phase: PostgresUpgrade.Phase) {
+        let table = view { v in
+            v.state.postgresUpgrade = PostgresUpgrade(
+                id: "up", from: 15, to: 18, mode: .link, primary: name("a"), token: FencingToken(1), oldSystemIdentifier: systemID)
+            v.state.postgresUpgrade?.phase = phase
+        }.table
+        #expect(table.drainingOperation == (phase == .hold || phase == .stop ? "up" : nil))
+        #expect(table.switchover == nil)
+    }
+
     @Test func `a split brain routes to nobody (DE8)`() {
         let table = view { $0.splitBrain = true }.table
         #expect(table.splitBrain && table.primary == nil)

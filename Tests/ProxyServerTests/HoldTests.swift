@@ -153,14 +153,15 @@ import Testing
         }
     }
 
-    @Test func `a switchover is told when the last transaction has ended, and not before (PX14)`() async throws {
+    @Test(arguments: [false, true])
+    func `a switchover or an upgrade is told when the last transaction has ended, and not before (PX14)`(isUpgrade: Bool) async throws {
         try await ProxyFixture.run { fixture in
             fixture.proxy.apply(fixture.table())
             let busy = try await ProxyClient.session(fixture.primaryPort)
             busy.send(Wire.query("begin"))
             try await busy.record.wait("transaction") { $0.bytes.ends(with: Wire.ready("T")) }
             var table = fixture.hold()
-            table.switchover = .init(id: "sw", target: fixture.servers[1].backend)
+            if isUpgrade { table.drainingUpgrade = "sw" } else { table.switchover = .init(id: "sw", target: fixture.servers[1].backend) }
             fixture.proxy.apply(table)
             let drained = ProxyEvent.reached(SwitchoverStage(id: "sw", isDrained: true))
             _ = try await fixture.largestBuffer()

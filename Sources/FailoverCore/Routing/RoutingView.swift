@@ -33,6 +33,7 @@ package struct RoutingView: Sendable {
         table.enforcesAccess = state.enforcesAccessRules
         table.switchover = switchover
         table.upgradeHoldLimit = holdingUpgrade.map { .milliseconds($0.maxPauseMilliseconds) }
+        if let upgrade = holdingUpgrade, upgrade.phase == .hold || upgrade.phase == .stop { table.drainingUpgrade = upgrade.id }
         table.replicas = replicas.map(backend)
         let encryption = state.dataNodes.compactMap { reports[$0.name]?.report.facts?.server?.encryption }.filter(\.isOn)
         table.isPlain = !encryption.isEmpty && encryption.allSatisfy { $0.isForMembers == true }
@@ -84,10 +85,6 @@ package struct RoutingView: Sendable {
 
     /// PX14.
     private var switchover: RoutingTable.Switchover? {
-        // An upgrade lets open transactions end in the same way. Its sessions then end with their server.
-        if let upgrade = holdingUpgrade, upgrade.phase == .hold || upgrade.phase == .stop, let primary = state.nodes[upgrade.primary] {
-            return RoutingTable.Switchover(id: upgrade.id, target: backend(primary))
-        }
         guard let operation = state.operation, operation.kind == .switchover, isHolding || operation.phase == .checkpoint,
             let target = operation.to.flatMap({ state.nodes[$0] })
         else { return nil }
