@@ -1,8 +1,9 @@
 import ClusterModel
-import FailoverCore
 import NodeCore
 import RaftCore
 import Testing
+
+@testable import FailoverCore
 
 /// Requests about single nodes, as their leader answers them.
 @Suite struct NodeOrderRequestTests {
@@ -79,6 +80,23 @@ import Testing
         let bench: TestNodes = try TestNodes(restored: state, on: "a")
         let request: ClusterRequest = .demoteToStandby(StandbyUpstream(host: "green", port: 5434, slot: nil))
         #expect(failure(bench.ask("a", request))?.checks.first?.id == "no_operation_in_progress")
+    }
+
+    @Test(arguments: [false, true]) func `a cluster is not demoted after an abandoned promotion (D37)`(hasServed: Bool) throws {
+        var state: ClusterState = try TestNodes("a").state("a")
+        let (token, timeline) = (FencingToken(2), TimelineID(2))
+        state.nodes[name("a")]?.kind = .data
+        state.paused = PauseRecord(id: "pause", reason: "cutover", by: "test", since: 0, durationMilliseconds: nil)
+        (state.lastToken, state.lastTimeline) = (token, timeline)
+        state.primary = PrimaryRecord(
+            token: token, node: name("a"), memberID: try #require(state.nodes[name("a")]).memberID,
+            guardIncarnation: GuardIncarnation(rawValue: 9), timeline: timeline, phase: .ended, basis: .expired,
+            released: ReleaseEvidence(manner: hasServed ? .fenced : .failedPromotion, endOfWAL: nil))
+        state.timelines = [TimelineRecord(token: token, timeline: timeline, parent: TimelineID(1), node: name("a"), reason: "", at: 0)]
+        state.timelines[0].forkLSN = hasServed ? LSN(100) : nil
+        let bench: TestNodes = try TestNodes(restored: state, on: "a")
+        let refusal = try #require(failure(bench.ask("a", .demoteToStandby(StandbyUpstream(host: "green", port: 5434, slot: nil)))))
+        #expect(refusal.message.contains("was abandoned") == !hasServed)
     }
 
     @Test func `a hold outside its limits is refused`() throws {
