@@ -120,7 +120,7 @@ struct ClusterObservation {
         view.upstreamLSN = reports.byNode.values.compactMap(\.report.upstreamEnd).max()
         let best = mostAdvancedStandby
         view.best = best?.node
-        if let end = view.upstreamLSN, let best { view.lagBytes = end - best.lsn }
+        if let end = view.upstreamLSN, let best, !state.hasDiverged(data: state.nodes[best.node]?.dataID) { view.lagBytes = end - best.lsn }
         return view
     }
 

@@ -59,6 +59,22 @@ import Testing
         #expect(settings.upstream == nil)
     }
 
+    @Test func `diverged data has no lag`() throws {
+        let diverged = try stopped(answering: at(3, 2000), forkedAt: 990)
+        diverged.cluster.release(.cleanStop)
+        diverged.step()
+        func lag(in state: ClusterState) -> UInt64? {
+            var timed = TimedReport(report: report("b", .replica, lsn: 1000), at: stamp(0))
+            timed.report.upstreamEnd = LSN(1200)
+            let view = RoutingView(
+                state: state, reports: [name("b"): timed], me: name("b"), holdsLease: false, isCutOff: false, splitBrain: false,
+                settings: PolicySettings(), now: stamp(0))
+            return view.lagBytes(name("b"))
+        }
+        #expect(lag(in: try demoted().cluster.state) == 200)
+        #expect(lag(in: diverged.cluster.state) == nil)
+    }
+
     @Test func `DE2 a primary that is lost during the demotion is replaced`() throws {
         let bench = try stopped(answering: at(2, 999))
         bench.wait(4000)

@@ -114,7 +114,8 @@ package struct RoutingView: Sendable {
             state.isStandby
             ? reports.values.compactMap(\.report.upstreamEnd).max()
             : state.primary.flatMap { reports[$0.node]?.report.facts?.server?.flushLSN }
-        guard let end,
+        // Diverged data is on another history, so the distance between the positions means nothing.
+        guard let end, !state.hasDiverged(data: state.nodes[node]?.dataID),
             let server = reports[node]?.report.facts?.server, server.isInRecovery
         else { return nil }
         return end - (server.replayedLSN ?? server.receivedLSN ?? .zero)

@@ -41,7 +41,6 @@ struct StandbyPlanner: RequestPlanner {
         guard let best = view.best else {
             return .refusal("standby.ready", "no node has the data of \(view.upstream.address)", "see `pgbastion status`")
         }
-        // Diverged data follows nobody, so its lag is measured against this cluster's own last primary.
         if let diverged = state.dataNodes.first(where: { state.hasDiverged(data: $0.dataID) }) {
             let message: String = "the data of \"\(diverged.name)\" has diverged from \(view.upstream.address), and lacks its commits"
             return .refusal("standby.ready", message, "run `pgbastion node reinit \(diverged.name)`", overridable: true)
