@@ -39,12 +39,13 @@ PARTS = {
     "identity": test_access.client_identity,
     "certificates": test_tls.certificates,
     "state": test_state.session_state,
+    "undone": test_state.undone_switchover,
     "switchovers": test_load.switchovers,
     "restarts": test_load.daemon_restarts,
     "process": test_process.proxy_process,
     "pgbouncer": test_pgbouncer.documented_configuration,
 }
-NOT_SHORT = {"process", "pgbouncer"}
+NOT_SHORT = {"undone", "process", "pgbouncer"}
 
 
 def run_parts(directory, programs, options):

@@ -2,10 +2,11 @@
 
 import contextlib
 import dataclasses
+import signal
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Failure, wait
+from cluster import Failure, send, wait
 from deployment import PASSWORD, USER, expect
 from Lab.wire import SQLError
 
@@ -100,6 +101,31 @@ def session_state(deployment, _options):
     notes = sorted(note for (note,) in deployment.sql("SELECT note FROM notes"))
     expect(notes == ["once", "short"], f"expected one row of the query string and one of the short transaction, found {notes}")
     return f"{len(sessions)} kinds of sessions moved twice, {len(CASES) - len(sessions)} ended with 57P01"
+
+
+def undone_switchover(deployment, _options):
+    """The target never gets the last record. Sessions that have left the primary for it return there with their state."""
+    primary = deployment.primary()
+    target = deployment.nodes[primary.number % len(deployment.nodes)]
+    with contextlib.ExitStack() as stack:
+        sessions = [stack.enter_context(contextlib.closing(deployment.connect(node))) for node in deployment.nodes]
+        for connection in sessions:
+            connection.value("SET work_mem = '7MB'")
+        backends = [connection.value("SELECT pg_backend_pid()") for connection in sessions]
+        deployment.wait_for_replicas()
+        receiver = int(target.ask("SELECT pid FROM pg_stat_wal_receiver"))
+        send(receiver, signal.SIGSTOP)
+        try:
+            done = primary.pgbastion("switchover", "--to", target.name, "--yes", check=False)
+        finally:
+            send(receiver, signal.SIGCONT)
+        expect(done.returncode != 0 and deployment.primary() is primary, f"the switchover was not undone: {done.stdout} {done.stderr}")
+        for connection, backend in zip(sessions, backends, strict=True):
+            found = connection.value("SHOW port"), connection.value("SHOW work_mem")
+            expect(found == (str(primary.port), "7MB"), f"after the undo, a session has port and work_mem {found}")
+            expect(connection.value("SELECT pg_backend_pid()") != backend, f"the primary was never stopped: {done.stderr}")
+    deployment.wait_until_healthy()
+    return f"{len(sessions)} sessions returned to {primary.name}"
 
 
 def perform(connection, step):
