@@ -127,7 +127,8 @@ typedef struct {
     int parent_death_signal;    // 0: none. Ends with the *thread* that spawned: call from the main thread
 } pgb_spawn_request;
 // fork and exec without waiting for the exec, so that a stalled disk cannot hold the caller. The child gets default
-// signals, no descriptors above 2, the normal scheduler and oom_score_adj 0. Exit status 127: exec failed.
+// signals, no descriptors above 2, the normal scheduler and oom_score_adj 0 (-900 with PG_OOM_ADJUST_FILE in its
+// environment). Exit status 127: exec failed.
 pid_t pgb_spawn(const pgb_spawn_request *request);
 // As pgb_spawn, but in a session of its own and not a child of the caller. Returns its process id.
 pid_t pgb_detach(const pgb_spawn_request *request);
