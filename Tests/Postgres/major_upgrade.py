@@ -103,7 +103,7 @@ def upgrade(cluster, options):
     writer = Writer(third)
     run_page(cluster, "Check")
     run_page(cluster, "Upgrade")
-    writer.finish(first)
+    writer.finish()
     print(f"-- writes paused for {writer.longest_gap:.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "", flush=True)
     expect(not writer.errors, f"the client got errors: {writer.errors[:3]}")
     cluster.verify(cluster.new_version, [first, second])
@@ -141,7 +141,7 @@ def rollback(cluster, _):
     writer = Writer(third)
     done = start_upgrade(cluster, "--max-pause", "1s")
     expect(done.returncode == 1 and "clients have waited" in done.stderr, f"no automatic rollback: {done.stdout} {done.stderr}")
-    writer.finish(cluster.primary())
+    writer.finish()
     restored(cluster)
 
     done = start_upgrade(cluster)
@@ -195,8 +195,7 @@ def kills(cluster, options):
             victim.start()
         status = cluster.upgrade(observer)
         print(f"-- {target} ({victim.name}) killed in {reached}: {status['summary']}", flush=True)
-        wait("a primary serves", 60, cluster.primary)
-        writer.finish(cluster.primary())
+        writer.finish()
         if status["phase"] == "upgraded":
             cluster.verify(cluster.new_version, [primary, replica])
             observer.pgbastion("postgres", "upgrade-rollback", "--discard-writes", "--confirm", "main")

@@ -1,5 +1,6 @@
 """A cluster with data worth upgrading, and a client that keeps writing to it."""
 
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -74,13 +75,15 @@ class Writer(threading.Thread):
                 self.errors.append(str(error))
             time.sleep(0.1)
 
-    def finish(self, primary):
-        """Writes go on, and every acknowledged row is there."""
+    def finish(self):
+        """Writes continue, and every acknowledged row is there. The proxy finds the primary: a restarted node may name a former one."""
         count = len(self.acknowledged)
         wait("a further write", 60, lambda: len(self.acknowledged) > count)
         self.is_stopping = True
         self.join()
-        lost = set(self.acknowledged) - set(map(int, primary.column("SELECT number FROM written")))
+        with contextlib.closing(Session(("127.0.0.1", self.node.writes), user="postgres", within=120)) as session:
+            rows, _ = session.query("SELECT number FROM written", within=120)
+        lost = set(self.acknowledged) - {int(number) for (number,) in rows}
         expect(not lost, f"{len(lost)} acknowledged rows are lost")
 
 
