@@ -14,7 +14,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
-from loopback import LoopbackCluster, expect, free_ports, main, request, wait  # noqa: E402
+from loopback import LoopbackCluster, expect, free_ports, main, request, run_steps, start, wait  # noqa: E402
 
 CHECK_PATRONI = "check_patroni==2.2.0"
 OK, WARNING, CRITICAL = 0, 1, 2
@@ -229,14 +229,13 @@ def test(directory, programs, tools):
         cluster.edit("node: {", f"node: {{tags: {{custom: {{dc: {site}}}}}, ", nodes=[node], reload=False)
     clients = Clients(directory, tools, cluster.nodes + standby.nodes)
     steps = [
-        quorum_commit, named_standby, lagging_replica, settings_and_plans, switchover, standby_cluster, outages, without_compatibility,
-        every_check_ran,
+        start, quorum_commit, named_standby, lagging_replica, settings_and_plans, switchover, standby_cluster, outages,
+        without_compatibility, every_check_ran,
     ]
     try:
-        return cluster.run_steps(steps, clients)
+        return run_steps([cluster, standby], steps, cluster, clients)
     finally:
         clients.stop()
-        standby.stop()
 
 
 if __name__ == "__main__":

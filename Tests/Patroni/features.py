@@ -1,10 +1,6 @@
 #!/usr/bin/env python3
-"""features.py PROGRAM [PART...]: what Patroni users rely on, with real clusters on loopback.
+"""Tests what Patroni users rely on with real clusters on loopback: initial settings, hooks, and demotion to a standby cluster."""
 
-Without a part, all of them run. As root, the daemons and servers run as the user postgres.
-"""
-
-import argparse
 import itertools
 import json
 import os
@@ -13,31 +9,18 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
-import traceback
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "Postgres"))
 
-import servers  # noqa: E402
-from cluster import Cluster, Failure, Session, SQLError, send, wait  # noqa: E402
-from versions import become, place  # noqa: E402
-
-# Generous, because these tests measure no time.
-LEASE = "failover: {primary_lease: 10s}\n"
-
-
-def require(condition, message):
-    if not condition:
-        raise Failure(message)
+from loopback import LoopbackCluster, Session, SQLError, expect, main, run_steps, send, wait  # noqa: E402
 
 
 def refused(node, words, status, text):
     done = node.pgbastion(*words.split(), check=False)
     found = done.stdout + done.stderr
-    require(done.returncode == status and text in found, f"{words}: expected status {status} and {text!r}, got {done.returncode}: {found}")
+    expect(done.returncode == status and text in found, f"{words}: expected status {status} and {text!r}, got {done.returncode}: {found}")
 
 
 def said(node, words):
@@ -63,52 +46,27 @@ def are_following(cluster):
     return len(nodes) == len(cluster.nodes) and all(node["state"] == "streaming" and node["standing"] == "ready" for node in nodes)
 
 
-class Site:
-    """The clusters and files of one part."""
+def script(path, text):
+    path.write_text(f"#!/bin/sh\nset -e\n{text}\n")
+    path.chmod(0o755)
+    return path
 
-    def __init__(self, directory, program, programs):
-        self.directory, self.program, self.programs, self.clusters = directory, program, programs, []
 
-    def cluster(self, name, nodes, extra=LEASE):
-        self.clusters.append(Cluster(name, self.directory, self.program, self.programs, nodes, extra))
-        return self.clusters[-1]
-
-    def script(self, name, text):
-        path = self.directory / name
-        path.write_text(f"#!/bin/sh\nset -e\n{text}\n")
-        path.chmod(0o755)
-        return path
-
-    @staticmethod
-    def join(cluster):
-        first = cluster.nodes[0]
-        for node in cluster.nodes[1:]:
-            node.start()
-            wait(f"{node.name} answers", 30, node.status)
-            first.pgbastion("peer", "add", node.name, f"127.0.0.1:{node.raft}")
-
-    def start(self, cluster):
-        cluster.nodes[0].start()
-        wait("a primary serves", 90, lambda: cluster.is_whole(1))
-        self.join(cluster)
-        wait("the cluster is whole", 90, cluster.is_whole)
-
-    def pair(self, nodes, standby_nodes):
-        """A cluster with a table, and its standby cluster."""
-        blue = self.cluster("blue", nodes)
-        configure(blue.nodes[0], "initdb: [--auth-host=trust], parameters: {wal_level: logical}")
-        self.start(blue)
-        source = blue.primary()
-        source.ask("CREATE TABLE acknowledged (id int PRIMARY KEY)")
-        upstream = f"standby_cluster: {{host: 127.0.0.1, port: {source.port}, slot: green}}\n"
-        green = self.cluster("green", standby_nodes, LEASE + upstream)
-        (green.nodes[0].state / "postgresql").mkdir()
-        shutil.copy(source.state / "postgresql" / "secrets.json", green.nodes[0].state / "postgresql")
-        green.nodes[0].start()
-        wait("the source follows", 90, lambda: [node["standing"] for node in green.nodes[0].status().get("nodes") or []] == ["ready"])
-        self.join(green)
-        wait("the standby cluster follows", 90, lambda: are_following(green))
-        return blue, green
+def pair(new_cluster, nodes, standby_nodes):
+    """A cluster with a table, and its standby cluster."""
+    blue = new_cluster("blue", nodes)
+    configure(blue.nodes[0], "initdb: [--auth-host=trust], parameters: {wal_level: logical}")
+    blue.start()
+    source = blue.primary()
+    source.ask("CREATE TABLE acknowledged (id int PRIMARY KEY)")
+    green = new_cluster("green", standby_nodes, f"standby_cluster: {{host: 127.0.0.1, port: {source.port}, slot: green}}\n")
+    (green.nodes[0].state / "postgresql").mkdir()
+    shutil.copy(source.state / "postgresql" / "secrets.json", green.nodes[0].state / "postgresql")
+    green.nodes[0].start()
+    wait("the source follows", 90, lambda: [node["standing"] for node in green.nodes[0].status().get("nodes") or []] == ["ready"])
+    green.join_others()
+    wait("the standby cluster follows", 90, lambda: are_following(green))
+    return blue, green
 
 
 class Writer(threading.Thread):
@@ -133,48 +91,48 @@ class Writer(threading.Thread):
             self.session.close()
 
 
-def founding(site):
+def founding(new_cluster):
     """initdb options, post_init, initial and local parameters, listen addresses."""
-    cluster = site.cluster("main", 1)
+    cluster = new_cluster("main", 1)
     node = cluster.nodes[0]
     for wrong, text in ("work_mem: banana", "invalid value"), ("shared_preload_libraries: absent", "is not installed"):
         configure(node, f"parameters: {{{wrong}}}")
         refused(node, "serve", 78, text)
-    require(not node.data.exists(), "a refused start made a data directory")
+    expect(not node.data.exists(), "a refused start made a data directory")
 
-    runs, sockets = site.directory / "runs", site.directory / "sockets"
+    runs, sockets = cluster.directory / "runs", cluster.directory / "sockets"
     sockets.mkdir()
-    hook = site.script("post-init", f"""echo "$#" >>{runs}
+    hook = script(cluster.directory / "post-init", f"""echo "$#" >>{runs}
 psql -v ON_ERROR_STOP=1 "$1" -c 'CREATE ROLE shop' -c 'CREATE EXTENSION pg_stat_statements' -c 'TABLE pg_stat_statements LIMIT 0'
-test -e {site.directory}/succeed""")
+test -e {cluster.directory}/succeed""")
     keys = f"""listen_addresses: [127.0.0.1, 127.0.0.2], initdb: [--locale=C, --encoding=LATIN1, --auth-host=trust],
   parameters: {{max_connections: 150, shared_buffers: 24MB, shared_preload_libraries: pg_stat_statements, work_mem: 5MB}},
-  local_parameters: {{work_mem: WORK, unix_socket_directories: {sockets}, log_directory: {site.directory}}}"""
+  local_parameters: {{work_mem: WORK, unix_socket_directories: {sockets}, log_directory: {cluster.directory}}}"""
     configure(node, keys.replace("WORK", "6MB"), f"post_init: {hook}")
     node.start()
     wait("status names the failed hook", 90, lambda: "hooks.post_init failed" in json.dumps(node.status()))
-    require(not list(node.home.glob("data*")) and not node.status().get("primary"), "a failed post_init left data or a primary")
+    expect(not list(node.home.glob("data*")) and not node.status().get("primary"), "a failed post_init left data or a primary")
     stop_daemon(node)
     runs.unlink()
-    (site.directory / "succeed").touch()
+    (cluster.directory / "succeed").touch()
     node.start()
     wait("a primary serves", 90, cluster.is_whole)
 
     expected = {
         "max_connections": "150", "shared_buffers": "24MB", "shared_preload_libraries": "pg_stat_statements", "work_mem": "6MB",
         "server_encoding": "LATIN1", "data_checksums": "on", "listen_addresses": "127.0.0.1,127.0.0.2",
-        "log_directory": str(site.directory)}
+        "log_directory": str(cluster.directory)}
     found = {name: node.ask(f"SHOW {name}") for name in expected}
-    require(found == expected, f"the first start has {found}")
+    expect(found == expected, f"the first start has {found}")
     pending = node.pgbastion("pgconfig", "pending-restart").stdout
-    require("node1" not in pending, f"a restart is pending: {pending}")
-    require(node.ask("SELECT count(*) FROM pg_roles WHERE rolname = 'shop'") == "1", "the role of post_init is missing")
+    expect("node1" not in pending, f"a restart is pending: {pending}")
+    expect(node.ask("SELECT count(*) FROM pg_roles WHERE rolname = 'shop'") == "1", "the role of post_init is missing")
     for address in ("127.0.0.2", node.port), str(sockets / f".s.PGSQL.{node.port}"):
         Session(address, user="postgres").close()
     if os.environ.get("PROTECTED"):
         scores = [pathlib.Path(f"/proc/{node.postmaster()}/oom_score_adj").read_text().strip(),
                   node.ask("SELECT pg_read_file('/proc/self/oom_score_adj')").strip()]
-        require(scores == ["-900", "0"], f"postmaster and backend have the OOM scores {scores}")
+        expect(scores == ["-900", "0"], f"postmaster and backend have the OOM scores {scores}")
 
     configure(node, keys.replace("WORK", "7MB, wrok_mem: 1"), f"post_init: {hook}")
     node.pgbastion("config", "reload")
@@ -184,20 +142,20 @@ test -e {site.directory}/succeed""")
     stop_daemon(node)
     node.start()
     wait("the daemon is back", 60, cluster.is_whole)
-    require("work_mem" not in node.pgbastion("pgconfig", "get").stdout, "the initial parameters were applied again")
-    require(runs.read_text() == "1\n", f"post_init ran with these numbers of arguments: {runs.read_text()!r}")
+    expect("work_mem" not in node.pgbastion("pgconfig", "get").stdout, "the initial parameters were applied again")
+    expect(runs.read_text() == "1\n", f"post_init ran with these numbers of arguments: {runs.read_text()!r}")
 
 
-def settings(site):
+def settings(new_cluster):
     """pgconfig judges by what PostgreSQL knows, and looks for libraries on every node."""
-    cluster = site.cluster("main", 2)
+    cluster = new_cluster("main", 2)
     first, second = cluster.nodes
-    libraries = site.directory / "libraries"
+    libraries = cluster.directory / "libraries"
     libraries.mkdir()
-    installed = subprocess.check_output([site.programs / "pg_config", "--pkglibdir"], text=True).strip()
+    installed = subprocess.check_output([cluster.programs / "pg_config", "--pkglibdir"], text=True).strip()
     shutil.copy(f"{installed}/auto_explain.so", libraries / "only_first.so")
     configure(first, f"local_parameters: {{dynamic_library_path: '{libraries}:$libdir'}}")
-    site.start(cluster)
+    cluster.start()
     values = {"search_path": "shop,public", "log_replication_commands": "on", "wal_sender_timeout": "1min"}
     version = int(first.ask("SHOW server_version_num")) // 10000
     values |= {"recovery_prefetch": "off"} if version >= 15 else {}
@@ -217,19 +175,20 @@ def settings(site):
     for node in second, first:
         node.pgbastion("node", "restart", node.name, "--yes")
         wait("the cluster is whole", 60, cluster.is_whole)
-        require(node.ask("SHOW shared_preload_libraries") == "auto_explain", f"{node.name} has not loaded the library")
+        expect(node.ask("SHOW shared_preload_libraries") == "auto_explain", f"{node.name} has not loaded the library")
     refused(first, "pgconfig set auto_explain.sample_rate=2 --yes", 65, "from 0 to 1")
     refused(first, "pgconfig set auto_explain.log_fromat=json --yes", 65, "unrecognized")
     first.pgbastion("pgconfig", "set", "auto_explain.log_min_duration=2s", "shop.region=eu", "--yes")
     wait("the extension's setting applies", 30, lambda: second.ask("SHOW auto_explain.log_min_duration") == "2s")
 
 
-def promotion_hook(site):
+def promotion_hook(new_cluster):
     """A required before_promotion forbids the promotion unless it succeeds, and may outlast failover.promote_timeout."""
-    cluster = site.cluster("main", 2, "failover: {primary_lease: 10s, promote_timeout: 5s}\n")
+    cluster = new_cluster("main", 2)
+    cluster.edit("failover: {", "failover: {promote_timeout: 5s, ", reload=False)
     first, second = cluster.nodes
-    site.start(cluster)
-    told = site.directory / "told"
+    cluster.start()
+    told = cluster.directory / "told"
 
     def switch_over(program, limit):
         configure(second, hooks=f"before_promotion: {program}, before_promotion_required: true, promotion_time_limit: {limit}")
@@ -238,17 +197,18 @@ def promotion_hook(site):
         wait("the cluster is whole", 90, cluster.is_whole)
         return cluster.primary()
 
-    for program, reason in (site.directory / "missing", "could not run"), (site.script("hang", "sleep 60"), "longer than 1s"):
-        require(switch_over(program, "1s") is first, f"node2 was promoted although its hook is {program.name}")
-        require(reason in first.pgbastion("events", "-o", "json").stdout, f"no event says {reason!r}")
-    slow = site.script("fence", f'sleep 7; echo "$PGBASTION_OPERATION_KIND $PGBASTION_PREVIOUS_PRIMARY" >>{told}')
-    require(switch_over(slow, "30s") is second, "node2 was not promoted after its hook")
-    require(told.read_text() == "switchover node1\n", f"the hook was told {told.read_text()!r}")
+    hanging = script(cluster.directory / "hang", "sleep 60")
+    for program, reason in (cluster.directory / "missing", "could not run"), (hanging, "longer than 1s"):
+        expect(switch_over(program, "1s") is first, f"node2 was promoted although its hook is {program.name}")
+        expect(reason in first.pgbastion("events", "-o", "json").stdout, f"no event says {reason!r}")
+    slow = script(cluster.directory / "fence", f'sleep 7; echo "$PGBASTION_OPERATION_KIND $PGBASTION_PREVIOUS_PRIMARY" >>{told}')
+    expect(switch_over(slow, "30s") is second, "node2 was not promoted after its hook")
+    expect(told.read_text() == "switchover node1\n", f"the hook was told {told.read_text()!r}")
 
 
-def swap(site):
+def swap(new_cluster):
     """Two clusters swap their roles under write load, and back."""
-    blue, green = site.pair(2, 2)
+    blue, green = pair(new_cluster, 2, 2)
     primary, address = blue.primary(), f"127.0.0.1:{green.nodes[1].port}"
     replica = next(node for node in blue.nodes if node is not primary)
     refused(primary, f"standby demote localhost:{replica.port} --dry-run", 3, "own node")
@@ -264,7 +224,7 @@ def swap(site):
         words = f"standby demote 127.0.0.1:{new.nodes[1].port} --slot {old.name} --confirm {old.name}"
         refused(old.nodes[1], words, 0, "which has all its WAL")
         writer.join(30)
-        require(not writer.is_alive(), "the demoted cluster still takes writes")
+        expect(not writer.is_alive(), "the demoted cluster still takes writes")
         acknowledged |= writer.acknowledged
         refused(old.nodes[0], words, 0, "already")
         wait("no server is writable", 60, lambda: all(node.ask("SELECT pg_is_in_recovery()") == "t" for node in blue.nodes + green.nodes))
@@ -286,7 +246,7 @@ def swap(site):
     for node in green.nodes:
         node.start()
     wait("the demoted cluster follows again", 90, lambda: are_following(green))
-    require(green.nodes[0].status()["standby_of"] == f"127.0.0.1:{blue.nodes[1].port}", "the upstream has changed")
+    expect(green.nodes[0].status()["standby_of"] == f"127.0.0.1:{blue.nodes[1].port}", "the upstream has changed")
     blue.nodes[0].pgbastion("switchover", "--yes")
     wait("the twice promoted cluster switches over", 90, blue.is_whole)
     marker = next(Writer.numbers)
@@ -294,9 +254,9 @@ def swap(site):
     wait("the standby cluster follows the switchover", 60, lambda: all(has_row(node, marker) for node in green.nodes))
 
 
-def interrupted(site):
+def interrupted(new_cluster):
     """Every daemon is killed while the primary of a demotion is stopped. The cluster gets a primary again, and no commit is lost."""
-    blue, green = site.pair(3, 1)
+    blue, green = pair(new_cluster, 3, 1)
     primary, new = blue.primary(), green.nodes[0]
     demote = f"standby demote 127.0.0.1:{new.port} --confirm blue"
     writer = Writer(primary)
@@ -318,7 +278,7 @@ def interrupted(site):
         node.start()
     wait("the cluster has a primary again", 120, blue.is_whole)
     writer.join(30)
-    require(not primary.status().get("standby_of"), "the cluster was demoted without a confirmation")
+    expect(not primary.status().get("standby_of"), "the cluster was demoted without a confirmation")
 
     wait("the standby has caught up", 60, lambda: has_row(new, max(writer.acknowledged)))
     refused(primary, demote, 0, "which has all its WAL")
@@ -344,9 +304,9 @@ def has_row(node, number):
     return node.ask(f"SELECT count(*) FROM acknowledged WHERE id = {number}") == "1"
 
 
-def failback(site):
+def failback(new_cluster):
     """A demotion that is not confirmed is undone; a fenced cluster follows its successor; a diverged one needs an override and a clone."""
-    blue, green = site.pair(1, 1)
+    blue, green = pair(new_cluster, 1, 1)
     old, new = blue.nodes[0], green.nodes[0]
     demote_blue = f"standby demote 127.0.0.1:{new.port} --confirm blue"
 
@@ -388,34 +348,29 @@ def failback(site):
     refused(new, demote_green, 3, "--override upstream.not_diverged")
     refused(new, f"{demote_green} --override upstream.not_diverged", 0, "has diverged")
     wait("the diverged data can be read", 60, lambda: has_row(new, 4) and "node reinit node1" in json.dumps(new.status()))
-    require(new.ask("SHOW primary_conninfo") == "", "diverged data follows the upstream")
+    expect(new.ask("SHOW primary_conninfo") == "", "diverged data follows the upstream")
     new.pgbastion("node", "reinit", "node1", "--yes")
     wait("the clone follows", 90, lambda: are_following(green) and has_row(new, 3) and not has_row(new, 4))
-    require(list(new.home.glob("data.quarantine-*")), "the diverged data was not kept")
+    expect(list(new.home.glob("data.quarantine-*")), "the diverged data was not kept")
 
 
 PARTS = {part.__name__.replace("_", "-"): part for part in (founding, settings, promotion_hook, swap, interrupted, failback)}
 
 
-def run(name, program, programs):
-    site = Site(pathlib.Path(tempfile.mkdtemp(prefix="pgbastion-features-", dir=place())), program, programs)
-    began = time.monotonic()
+def run_part(part, directory, programs):
+    """Calls `part(new_cluster)`. Its clusters have a directory of their own, and end with it."""
+    home, clusters = directory / part.__name__, []
+    home.mkdir()
+    (home / "pgbastion").symlink_to(directory / "pgbastion")
+
+    def new_cluster(name, nodes, extra=""):
+        clusters.append(LoopbackCluster(name, home, programs, nodes, extra))
+        return clusters[-1]
+
     try:
-        PARTS[name](site)
-        for cluster in site.clusters:
-            cluster.check_invariants()
-        print(f"{name}: passed in {time.monotonic() - began:.0f} s", flush=True)
-        return True
-    except Exception:
-        traceback.print_exc()
-        for cluster in site.clusters:
-            cluster.end_of_logs()
-        print(f"{name}: FAILED", flush=True)
-        return False
+        return run_steps(clusters, [part], new_cluster)
     finally:
-        for cluster in site.clusters:
-            cluster.stop()
-        shutil.rmtree(site.directory, ignore_errors=True)
+        shutil.rmtree(home, ignore_errors=True)
 
 
 def protect_like_the_unit():
@@ -427,27 +382,10 @@ def protect_like_the_unit():
         print("the OOM scores are not checked: this process may not lower its own", flush=True)
 
 
-def main(options):
-    programs, binary = servers.programs(options.postgres), options.program.read_bytes()
-    protect_like_the_unit()
-    if os.geteuid() == 0:
-        become("postgres")
-    os.chdir("/")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    with tempfile.TemporaryDirectory(prefix="pgbastion-features-program-") as directory:
-        program = pathlib.Path(directory) / "pgbastion"
-        program.write_bytes(binary)
-        program.chmod(0o755)
-        results = [run(name, program, programs) for name in options.parts or PARTS]
-    return 0 if all(results) else 1
+def test(directory, programs, _, names):
+    results = [run_part(PARTS[name], directory, programs) for name in names]
+    return all(results)
 
 
 if __name__ == "__main__":
-    reader = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    reader.add_argument("--postgres", type=int, default=15, help="major version")
-    reader.add_argument("program", type=pathlib.Path)
-    reader.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
-    arguments = reader.parse_args()
-    if unknown := set(arguments.parts) - PARTS.keys():
-        reader.error(f"unknown parts: {', '.join(sorted(unknown))}")
-    sys.exit(main(arguments))
+    sys.exit(main(__doc__, test, lambda _: protect_like_the_unit(), parts=list(PARTS)))

@@ -22,7 +22,7 @@ from Lab.wire import SQLError, Session  # noqa: E402
 from run import run_as_postgres  # noqa: E402
 from versions import place  # noqa: E402
 
-__all__ = ["Failure", "LoopbackCluster", "SQLError", "Session", "expect", "free_ports", "main", "request", "send", "wait"]
+__all__ = ["LoopbackCluster", "SQLError", "Session", "expect", "free_ports", "main", "request", "run_steps", "send", "start", "wait"]
 
 # So that a busy machine causes no failover.
 LEASE = "failover: {primary_lease: 10s}\n"
@@ -44,15 +44,18 @@ class LoopbackCluster(Cluster):
         super().__init__(name, directory, (directory / "pgbastion").resolve(), programs, nodes, LEASE + extra)
 
     def start(self):
-        first, *others = self.nodes
-        first.start()
+        self.nodes[0].start()
         wait("the first node serves", 120, lambda: self.is_whole(1))
+        self.join_others()
+        self.wait_until_healthy()
+
+    def join_others(self):
+        first, *others = self.nodes
         for node in others:
             node.start()
         for node in others:
             words = ("peer", "add", node.name, f"127.0.0.1:{node.raft}")
             wait(f"{node.name} is a member", 60, lambda words=words: first.pgbastion(*words, check=False).returncode == 0)
-        self.wait_until_healthy()
 
     def wait_until_healthy(self):
         wait("every node is healthy", 120, self.is_whole)
@@ -76,33 +79,51 @@ class LoopbackCluster(Cluster):
         wait(f"{target.name} takes over", 90, has_switched)
         self.wait_until_healthy()
 
-    def run_steps(self, steps, *arguments):
-        """Each step builds on the one before, so the first failure ends the run. Returns whether all passed."""
-        name = "start"
-        try:
-            self.start()
-            for step in steps:
-                name, began = step.__name__, time.monotonic()
-                step(self, *arguments)
-                print(f"✔ {name}: {time.monotonic() - began:.0f} s", flush=True)
-            self.check_invariants()
-            return True
-        except Exception as error:
-            if not isinstance(error, Failure):
-                traceback.print_exc()
-            self.end_of_logs()
-            print(f"✘ {name}: {error}", flush=True)
-            return False
-        finally:
-            self.stop()
+
+def run_steps(clusters, steps, *arguments):
+    """Calls each step with `arguments`, then stops `clusters`, to which a step may add. Returns whether all passed.
+
+    Each step builds on the one before, so the first failure ends the run.
+    """
+    try:
+        for step in steps:
+            began = time.monotonic()
+            step(*arguments)
+            for cluster in clusters:
+                cluster.check_invariants()
+            print(f"✔ {step.__name__}: {time.monotonic() - began:.0f} s", flush=True)
+        return True
+    except Exception as error:
+        if not isinstance(error, Failure):
+            traceback.print_exc()
+        for cluster in clusters:
+            cluster.end_of_logs()
+        print(f"✘ {step.__name__}: {error}", flush=True)
+        return False
+    finally:
+        for cluster in clusters:
+            cluster.stop()
 
 
-def main(description, test, install=None):
-    """Runs `test(directory, programs, tools)`, as user postgres when started as root. `install(tools)` runs before, as the caller."""
+def start(cluster, *_):
+    """The first of the steps on one cluster."""
+    cluster.start()
+
+
+def main(description, test, install=None, parts=()):
+    """Runs `test(directory, programs, tools)`, as user postgres when started as root. `install(tools)` runs before, as the caller.
+
+    With `parts`, the command line selects among these names, and `test` also gets the selected ones.
+    """
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("program", type=Path)
     parser.add_argument("--postgres", type=int, default=15, help="major version of the servers (default: 15)")
+    if parts:
+        parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(parts)} (default: all)")
     options = parser.parse_args()
+    selection = [options.parts or parts] if parts else []
+    if parts and (unknown := set(options.parts) - set(parts)):
+        parser.error(f"unknown parts: {', '.join(sorted(unknown))}")
     if not options.program.is_file():
         parser.error(f"{options.program} does not exist; `make program` builds it")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -118,9 +139,9 @@ def main(description, test, install=None):
         if install:
             install(tools)
         if os.geteuid() != 0:
-            return 0 if test(directory, programs, tools) else 1
+            return 0 if test(directory, programs, tools, *selection) else 1
         shutil.chown(directory, "postgres", "postgres")
-        return run_as_postgres(lambda: test(directory, programs, tools))
+        return run_as_postgres(lambda: test(directory, programs, tools, *selection))
     except (Failure, servers.Missing, subprocess.SubprocessError) as error:
         print(f"error: {error}")
         return 1

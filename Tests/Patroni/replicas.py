@@ -7,7 +7,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
-from loopback import LoopbackCluster, Session, expect, main, request, send, wait  # noqa: E402
+from loopback import LoopbackCluster, Session, expect, main, request, run_steps, send, start, wait  # noqa: E402
 
 SLOTS = "SELECT slot_name FROM pg_replication_slots ORDER BY 1"
 WAITING = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
@@ -135,10 +135,11 @@ def nostream_is_taken_back(cluster):
 def test(directory, programs, _):
     cluster = LoopbackCluster("main", directory, programs, nodes=3, extra="synchronous: {mode: strict, node_count: 2}\n")
     cluster.edit("api: {", "api: {patroni_compatibility: true, ", reload=False)
-    return cluster.run_steps([
-        strict_waits_for_two_after_a_failover, quorum_waits_for_those_that_are_left, nostream_needs_an_archive,
+    steps = [
+        start, strict_waits_for_two_after_a_failover, quorum_waits_for_those_that_are_left, nostream_needs_an_archive,
         nostream_replays_the_archive, nostream_follows_a_failover_and_is_cloned, nostream_is_taken_back,
-    ])
+    ]
+    return run_steps([cluster], steps, cluster)
 
 
 if __name__ == "__main__":
