@@ -148,7 +148,10 @@ final class PatroniFolder {
         #expect(obstacles.count == 3 && obstacles[0].contains("share the slot name a_b") && obstacles[1].contains("is stopped"))
     }
 
-    @Test(arguments: [("1234", true), ("'0123'", true), ("0123", false), ("yes", false), ("1.50", false), ("~", false)])
+    @Test(arguments: [
+        ("1234", true), ("'0123'", true), ("0123", false), ("yes", false), ("1.50", false), ("~", false), ("NULL", false), ("+5", false),
+        ("12:30", false), ("0b11", false), ("12:99", true), ("yEs", true), ("!!str 0123", true),
+    ])
     func `a password is kept only if YAML reads it as it is spelled`(password: String, isKept: Bool) throws {
         let text = "postgresql: {authentication: {replication: {password: \(password)}}}"
         #expect((PatroniSource(local: try PatroniConfiguration.parse(Array(text.utf8), file: "p")).replicationPassword != nil) == isKept)
@@ -164,12 +167,6 @@ final class PatroniFolder {
             "postgresql": ["data_dir": "/d", "authentication": ["replication": ["password": "p"]]],
         ]
         #expect(try PatroniConfiguration.load(path: folder.path, environment: environment) == expected)
-    }
-
-    @Test(arguments: [("a: &x 1\nb: *x\n", "anchors are not supported"), ("a: 1\na: 2\n", "duplicate key"), ("- a\n", "a list")])
-    func `a file that cannot be read as Patroni reads it is refused with the cause`(text: String, cause: String) {
-        let error = #expect(throws: BastionError.self) { try PatroniConfiguration.parse(Array(text.utf8), file: "patroni.yml") }
-        #expect(error?.code == .invalidConfiguration && error?.detail?.contains(cause) == true)
     }
 
     @Test func `offline the cached dynamic configuration counts, and no secret is printed or written`() async throws {

@@ -10,6 +10,11 @@ enum PatroniConfiguration {
     static let usualPaths: [String] = ["/etc/patroni/config.yml", "/etc/patroni/patroni.yml", "/etc/patroni.yml"]
     /// Sections that name the distributed configuration store.
     static let stores: Set<String> = ["etcd", "etcd3", "consul", "zookeeper", "exhibitor", "kubernetes", "raft"]
+    /// The top-level keys that Patroni reads in a file.
+    private static let sections: Set<String> = stores.union([
+        "scope", "name", "namespace", "log", "restapi", "ctl", "bootstrap", "postgresql", "tags", "watchdog", "citus", "thread_pool_size",
+        "thread_stack_size",
+    ])
 
     /// - Parameter path: nil if only variables configure it.
     static func load(path: String?, environment: [String: String]) throws(BastionError) -> JSONValue {
@@ -35,13 +40,16 @@ enum PatroniConfiguration {
         }
     }
 
+    /// Top-level keys that only hold anchors are left out: their values count where the aliases are.
     static func parse(_ bytes: [UInt8], file: String) throws(BastionError) -> JSONValue {
-        let root: YAMLNode
-        do throws(ConfigurationErrors) { root = try YAMLDocument.parse(bytes, file: file) } catch { throw error.bastionError }
+        let document: (root: YAMLNode, anchorSections: Set<String>)
+        do throws(ConfigurationErrors) { document = try YAMLDocument.parseForeign(bytes, file: file) } catch { throw error.bastionError }
+        let root: YAMLNode = document.root
         guard root.entries != nil || root.isNull else {
             throw BastionError(.invalidConfiguration, "\"\(file)\" is no Patroni configuration", detail: "It holds \(root.kind), not keys.")
         }
-        return root.isNull ? .object([]) : value(of: root)
+        let templates: Set<String> = document.anchorSections.subtracting(sections)
+        return .object((value(of: root).members ?? []).filter { !templates.contains($0.name) })
     }
 
     private static func files(at path: String) throws(BastionError) -> [String] {
@@ -59,13 +67,21 @@ enum PatroniConfiguration {
         case .mapping(let entries): return .object(entries.map { JSONValue.Member(name: $0.key, value: value(of: $0.value)) })
         case .scalar(let text, let isPlain):
             guard isPlain else { return .string(text) }
-            if node.isNull { return .null }
-            if ["true", "yes", "on"].contains(text.lowercased()) { return .bool(true) }
-            if ["false", "no", "off"].contains(text.lowercased()) { return .bool(false) }
-            let isNumber: Bool = text.first?.isNumber == true && text.allSatisfy { $0.isNumber || $0 == "_" }
-            return isNumber || (text.contains(".") && Double(text) != nil) || (text.hasPrefix("0x") && Double(text) != nil)
-                ? .number(text) : .string(text)
+            if node.isNull || ["Null", "NULL"].contains(text) { return .null }
+            if ["true", "True", "TRUE", "yes", "Yes", "YES", "on", "On", "ON"].contains(text) { return .bool(true) }
+            if ["false", "False", "FALSE", "no", "No", "NO", "off", "Off", "OFF"].contains(text) { return .bool(false) }
+            return isNumber(text) ? .number(text) : .string(text)
         }
+    }
+
+    /// Also `+5`, `1_000`, `0x1F`, `0b11` and `12:30`, which is in base 60.
+    private static func isNumber(_ text: String) -> Bool {
+        let digits: String = text.dropFirst(text.hasPrefix("+") || text.hasPrefix("-") ? 1 : 0).filter { $0 != "_" }
+        guard !text.hasPrefix("_") else { return false }
+        if digits.contains(".") || digits.hasPrefix("0x") { return Double(digits) != nil }
+        if digits.hasPrefix("0b") { return Int(digits.dropFirst(2), radix: 2) != nil }
+        let places: [Substring] = digits.split(separator: ":", omittingEmptySubsequences: false)
+        return places.allSatisfy { !$0.isEmpty && $0.allSatisfy(\.isNumber) } && places.dropFirst().allSatisfy { Int($0) ?? 60 < 60 }
     }
 
     /// nil for a variable that Patroni does not read.
@@ -93,6 +109,9 @@ extension JSONValue {
 
     var isOn: Bool { ["on", "true", "yes", "1"].contains(scalarText?.lowercased() ?? "") }
 
+    /// As a value of `synchronous_mode`.
+    var isSynchronousMode: Bool { isOn || scalarText?.lowercased() == "quorum" }
+
     /// - Parameter path: Keys, separated by dots.
     func member(at path: String) -> JSONValue? { value(at: path.split(separator: ".").map(String.init)) }
 
@@ -100,7 +119,7 @@ extension JSONValue {
     func text(at path: String) -> String? { member(at: path)?.scalarText.flatMap { $0.isEmpty ? nil : $0 } }
 
     /// Sections are merged, other values are replaced, and null deletes a key.
-    fileprivate mutating func patch(with other: JSONValue) {
+    mutating func patch(with other: JSONValue) {
         for member in other.members ?? [] {
             if member.value.isNull {
                 removeMember(member.name)

@@ -10,10 +10,13 @@ struct YAMLComposer {
     private var problems: [YAMLProblem] = []
     /// What was understood of the document before the place behind which nothing can be.
     private var partial: YAMLNode?
+    /// nil for a strict reading.
+    private(set) var anchors: YAMLAnchors?
 
-    init(_ input: UnsafeBufferPointer<UInt8>, limits: YAMLLimits) {
+    init(_ input: UnsafeBufferPointer<UInt8>, limits: YAMLLimits, isStrict: Bool) {
         self.input = input
         self.limits = limits
+        anchors = isStrict ? nil : YAMLAnchors()
     }
 
     /// Nothing more can be understood after this; the error was noted.
@@ -50,7 +53,7 @@ struct YAMLComposer {
                     note(.severalDocuments, "a second document begins here; one file holds one document", at: event.position)
                     throw Unreadable()
                 }
-                if event.hasDirective {
+                if event.hasDirective, anchors == nil {
                     note(.refusedFeature, "directives are not supported", at: event.position, hint: "remove the lines that begin with %")
                 }
                 root = try value(try next(parser), depth: 0, parser)
@@ -64,18 +67,37 @@ struct YAMLComposer {
     private mutating func value(
         _ event: ParsedEvent, depth: Int, _ parser: UnsafeMutablePointer<yaml_parser_t>
     ) throws(Unreadable) -> YAMLNode {
-        if event.hasAnchor {
+        if let alias = event.alias {
+            do throws(YAMLAnchors.Refusal) {
+                if let node = try anchors?.resolve(name: alias, depth: depth) { return node }
+            } catch {
+                note(error.kind, error.message, at: event.position, to: event.end)
+                throw Unreadable()
+            }
+        }
+        let node = try writtenValue(event, depth: depth, parser)
+        if let name = event.anchor { anchors?.define(name: name, as: node) }
+        return node
+    }
+
+    private mutating func writtenValue(
+        _ event: ParsedEvent, depth: Int, _ parser: UnsafeMutablePointer<yaml_parser_t>
+    ) throws(Unreadable) -> YAMLNode {
+        if event.anchor != nil, anchors == nil {
             note(
                 .refusedFeature, "anchors are not supported", at: event.position, to: event.end,
                 hint: "write the value out where it is used")
         }
-        if let tag = event.tag { note(.refusedFeature, "tags are not supported: \"\(tag)\"", at: event.position, to: event.end) }
+        let isTaggedText = anchors != nil && event.type == YAML_SCALAR_EVENT && event.tag == "tag:yaml.org,2002:str"
+        if let tag = event.tag, !isTaggedText {
+            note(.refusedFeature, "tags are not supported: \"\(tag)\"", at: event.position, to: event.end)
+        }
         switch event.type {
         case YAML_SCALAR_EVENT:
             if event.text.utf8.count > limits.scalarBytes {
                 note(.limit, "a text has more than \(limits.scalarBytes) bytes", at: event.position)
             }
-            return YAMLNode(.scalar(event.text, plain: event.isPlain), at: event.position, to: event.end)
+            return YAMLNode(.scalar(event.text, plain: event.isPlain && !isTaggedText), at: event.position, to: event.end)
         case YAML_SEQUENCE_START_EVENT:
             try enter(depth, at: event.position)
             let elements = try elements(from: event, depth: depth + 1, parser)
@@ -119,17 +141,26 @@ struct YAMLComposer {
         from start: ParsedEvent, depth: Int, _ parser: UnsafeMutablePointer<yaml_parser_t>
     ) throws(Unreadable) -> [YAMLEntry] {
         var entries: [YAMLEntry] = []
+        var merged: [YAMLEntry] = []
         var firstLine: [String: Int] = [:]
         var pending: (text: String, position: TextPosition)?
         do throws(Unreadable) {
             while true {
                 let event = try next(parser)
-                if event.type == YAML_MAPPING_END_EVENT { return entries }
+                if event.type == YAML_MAPPING_END_EVENT { return anchors == nil ? entries : YAMLAnchors.deduplicated(merged + entries) }
                 let key = try value(event, depth: depth, parser)
                 pending = key.text.map { ($0, key.position) }
+                let definitions = anchors?.definitions
                 let value = try value(try next(parser), depth: depth, parser)
                 pending = nil
+                if anchors != nil, key.content == .scalar("<<", plain: true) {
+                    let added = YAMLAnchors.entries(merging: value)
+                    if added == nil { note(.syntax, "a merge key needs a section or a list of sections", at: key.position, to: event.end) }
+                    merged += added ?? []
+                    continue
+                }
                 guard let text = accepted(key, event.end, &firstLine) else { continue }
+                if depth == 1, anchors?.definitions != definitions { anchors?.sections.insert(text) }
                 entries.append(YAMLEntry(key: text, position: key.position, value: value))
             }
         } catch {
@@ -151,7 +182,7 @@ struct YAMLComposer {
             note(.refusedFeature, "merge keys are not supported", at: key.position, to: end, hint: "write the values out")
             return nil
         }
-        if let line = firstLine[text] {
+        if let line = firstLine[text], anchors == nil {
             note(
                 .duplicateKey, "duplicate key \"\(Diagnostic.excerpt(text))\"; it is also in line \(line)", at: key.position, to: end)
             return nil
@@ -204,7 +235,9 @@ private struct ParsedEvent {
     let type: yaml_event_type_t
     let position: TextPosition
     let end: TextPosition
-    var hasAnchor = false
+    var anchor: String?
+    /// The anchor that an alias refers to.
+    var alias: String?
     var hasDirective = false
     var tag: String?
     var text = ""
@@ -217,16 +250,17 @@ private struct ParsedEvent {
         switch event.type {
         case YAML_SCALAR_EVENT:
             let scalar = event.data.scalar
-            hasAnchor = scalar.anchor != nil
+            anchor = scalar.anchor.map { String(cString: $0) }
             tag = ParsedEvent.string(scalar.tag)
             text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
             isPlain = scalar.style == YAML_PLAIN_SCALAR_STYLE
         case YAML_SEQUENCE_START_EVENT:
-            hasAnchor = event.data.sequence_start.anchor != nil
+            anchor = event.data.sequence_start.anchor.map { String(cString: $0) }
             tag = ParsedEvent.string(event.data.sequence_start.tag)
         case YAML_MAPPING_START_EVENT:
-            hasAnchor = event.data.mapping_start.anchor != nil
+            anchor = event.data.mapping_start.anchor.map { String(cString: $0) }
             tag = ParsedEvent.string(event.data.mapping_start.tag)
+        case YAML_ALIAS_EVENT: alias = event.data.alias.anchor.map { String(cString: $0) }
         case YAML_DOCUMENT_START_EVENT:
             let start = event.data.document_start
             hasDirective = start.version_directive != nil || start.tag_directives.start != start.tag_directives.end

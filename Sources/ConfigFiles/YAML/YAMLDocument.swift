@@ -26,29 +26,49 @@ package enum YAMLDocument {
         try parse(Array(text.utf8), file: file)
     }
 
+    /// Another program's file, as PyYAML reads it: with aliases, merge keys, directives and `!!str`. Of duplicate keys, the last counts.
+    ///
+    /// - Returns: Also the top-level keys in whose values an anchor is defined.
+    package static func parseForeign(
+        _ bytes: [UInt8], file: String
+    ) throws(ConfigurationErrors) -> (root: YAMLNode, anchorSections: Set<String>) {
+        let (reading, anchors) = compose(bytes, limits: YAMLLimits(), isStrict: false)
+        guard reading.problems.isEmpty, let root = reading.node else { throw ConfigurationErrors(file, errors(of: reading, file: file)) }
+        return (root, anchors?.sections ?? [])
+    }
+
     /// What could be read although there may be errors: lets a reader report its own errors as well.
     /// `node` is nil when the text cannot be understood to its end.
     static func read(_ bytes: [UInt8], file: String) -> (node: YAMLNode?, errors: [Diagnostic]) {
         let reading = read(bytes, limits: YAMLLimits())
-        let errors = reading.problems.map { problem in
+        return (reading.isComplete ? reading.node : nil, errors(of: reading, file: file))
+    }
+
+    private static func errors(of reading: YAMLReading, file: String) -> [Diagnostic] {
+        reading.problems.map { problem in
             Diagnostic(.error, file: file, position: problem.position, problem.message, hint: problem.hint)
         }
-        return (reading.isComplete ? reading.node : nil, errors)
     }
 
     /// The same within other limits, with what was understood before a text breaks off.
     package static func read(_ bytes: [UInt8], limits: YAMLLimits) -> YAMLReading {
+        compose(bytes, limits: limits, isStrict: true).reading
+    }
+
+    private static func compose(_ bytes: [UInt8], limits: YAMLLimits, isStrict: Bool) -> (reading: YAMLReading, anchors: YAMLAnchors?) {
         guard bytes.count <= limits.bytes else {
             let message = "the file has \(bytes.count) bytes; at most \(limits.bytes) are read"
-            return YAMLReading(node: nil, isComplete: false, problems: [YAMLProblem(.limit, at: .start, message)])
+            return (YAMLReading(node: nil, isComplete: false, problems: [YAMLProblem(.limit, at: .start, message)]), nil)
         }
         if let position = firstInvalidUTF8(in: bytes) {
             let problem = YAMLProblem(.notUTF8, at: position, "the text is not UTF-8", hint: "save the file as UTF-8")
-            return YAMLReading(node: nil, isComplete: false, problems: [problem])
+            return (YAMLReading(node: nil, isComplete: false, problems: [problem]), nil)
         }
         return bytes.withUnsafeBufferPointer { buffer in
-            var composer = YAMLComposer(UnsafeBufferPointer(rebasing: buffer[ByteOrderMark.length(in: bytes)...]), limits: limits)
-            return composer.compose()
+            let text = UnsafeBufferPointer(rebasing: buffer[ByteOrderMark.length(in: bytes)...])
+            var composer = YAMLComposer(text, limits: limits, isStrict: isStrict)
+            let reading = composer.compose()
+            return (reading, composer.anchors)
         }
     }
 
