@@ -35,11 +35,21 @@ import Testing
     }
 
     @Test func `a Patroni whose configuration cannot be read controls a data directory that has its files`() throws {
-        let manager = try #require(process("patroni", try folder.write("a: &x 1\n", to: "patroni.yml")))
+        let manager = try #require(process("patroni", try folder.write("a: [\n", to: "patroni.yml")))
         try folder.write("", to: "data/postgresql.base.conf")
         #expect(!manager.controls(dataDirectory: folder.path + "/data"), "that file outlives a migration")
         try folder.write("{}", to: "data/patroni.dynamic.json")
         #expect(manager.controls(dataDirectory: folder.path + "/data"))
+    }
+
+    @Test func `a manager in a container does not control a data directory only because the path is the same`() {
+        let (data, other) = (MachineInspection.status(folder.path + "/data"), MachineInspection.status(folder.path))
+        #expect(!ManagerProcess.isSameDirectory(ours: nil, theirs: data, isSamePath: true), "this node has none yet")
+        #expect(!ManagerProcess.isSameDirectory(ours: data, theirs: nil, isSamePath: true))
+        #expect(!ManagerProcess.isSameDirectory(ours: data, theirs: other, isSamePath: true))
+        #expect(ManagerProcess.isSameDirectory(ours: data, theirs: data, isSamePath: false), "it is mounted there")
+        #expect(ManagerProcess.isSameDirectory(ours: nil, theirs: nil, isSamePath: true), "both would create it")
+        #expect(!ManagerProcess.isSameDirectory(ours: nil, theirs: nil, isSamePath: false))
     }
 
     @Test func `AG5 no cluster is created from the data of a Patroni that was only stopped here`() throws {

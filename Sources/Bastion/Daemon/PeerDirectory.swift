@@ -14,6 +14,7 @@ package final class PeerDirectory: Sendable {
     private let configuration: NodeConfiguration
     private let daemon: DaemonIncarnation
     private let clusterWide: String
+    private let inheritedStandbys: String
     let reverts: RevertDetector
     /// Raised when the members change.
     let changed = Wakeup()
@@ -53,6 +54,7 @@ package final class PeerDirectory: Sendable {
         self.configuration = configuration
         self.daemon = daemon
         clusterWide = SharedConfiguration(configuration).text
+        inheritedStandbys = MigrationRecord.standbysText(for: configuration)
         var state = State(identity: store)
         if let cluster = store.clusterID {
             state.featureLevel = RememberedLevel(configuration).load(of: cluster)
@@ -86,6 +88,8 @@ package final class PeerDirectory: Sendable {
                 "wall_clock_ms": "\(wallClockMilliseconds())",
                 // For `config init --join`; without secrets.
                 PeerHello.configurationProperty: clusterWide,
+                // For a replica that is taken over from Patroni.
+                MigrationRecord.standbysProperty: inheritedStandbys,
                 // For whoever restores or resets a node whose daemon does not run.
                 PeerDirectory.leaderProperty: knowsLeader ? "yes" : "",
                 PeerDirectory.membersProperty: members.joined(separator: ","),

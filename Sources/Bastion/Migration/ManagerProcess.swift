@@ -77,8 +77,13 @@ struct ManagerProcess: Sendable {
             let hasMark: Bool = marks.isEmpty || marks.contains { access("\(dataDirectory)/\($0)", F_OK) == 0 }
             return hasMark && ours != nil && ours?.st_uid == MachineInspection.status("/proc/\(pid)")?.st_uid
         }
-        // The same path proves nothing if only one of the two sees a directory there: it may run in a container.
-        guard let theirs = MachineInspection.status(root + configured) else { return ours == nil && configured == dataDirectory }
+        let theirs: stat? = MachineInspection.status(root + configured)
+        return Self.isSameDirectory(ours: ours, theirs: theirs, isSamePath: configured == dataDirectory)
+    }
+
+    /// The same path proves nothing if only one of the two sees a directory there: the manager may run in a container.
+    static func isSameDirectory(ours: stat?, theirs: stat?, isSamePath: Bool) -> Bool {
+        guard let theirs else { return ours == nil && isSamePath }
         guard let ours else { return false }
         return ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino
     }

@@ -43,8 +43,9 @@ struct PatroniAPI: Sendable {
     func set(paused: Bool) async throws(BastionError) {
         let cluster: PatroniCluster = PatroniCluster(try await get(path: "/cluster"))
         if cluster.isPaused != paused {
+            let pause: PatroniOverride = .pause(in: try await get(path: "/config"))
             try await patch(
-                change: ["pause": paused ? .bool(true) : .null],
+                change: paused ? pause.applyingPatch : pause.restoringPatch,
                 hint: "run `patronictl \(paused ? "pause" : "resume") --wait` yourself, then repeat this step")
         }
         for member in cluster.members {

@@ -45,6 +45,7 @@ struct PatroniKeyRules {
         case "loop_wait", "retry_timeout", "failsafe_mode", "max_timelines_history", "primary_race_backoff":
             return .notNeeded("there is no external store")
         case "pause": return .notNeeded("automatic failover is on after the migration")
+        case let name where name.hasPrefix(PatroniOverride.savedPrefix): return .notNeeded("the migration has saved it for a rollback")
         case "check_timeline": return .notNeeded("timelines are always checked")
         case "primary_stop_timeout", "master_stop_timeout": return .notNeeded("the guard limits every stop")
         case "member_slots_ttl": return .notNeeded("a member keeps its slot until it is removed")

@@ -106,7 +106,7 @@ struct PatroniSource: Sendable {
     var isPrimary: Bool? { cluster?.leader.map { $0.name == name } }
     var isStandbyCluster: Bool { ["host", "port", "restore_command"].contains { dynamic.text(at: "standby_cluster.\($0)") != nil } }
     var usesQuorumCommit: Bool { dynamic.text(at: "synchronous_mode")?.lowercased() == "quorum" }
-    var isSynchronous: Bool { dynamic["synchronous_mode"]?.isOn == true || usesQuorumCommit }
+    var isSynchronous: Bool { dynamic["synchronous_mode"]?.isSynchronousMode == true }
 
     /// nil if there is none, or if YAML makes another value of it than its spelling: `010`, `yes`.
     var replicationPassword: Secret? {
@@ -130,6 +130,7 @@ struct PatroniSource: Sendable {
         var found: [String] = cluster?.obstacles ?? []
         if isStandbyCluster { found.append("a standby cluster cannot be moved while it runs: build a new one from the translated file") }
         if local["citus"] != nil { found.append("a Citus cluster cannot be moved: pgbastion does not maintain pg_dist_node") }
+        if PatroniOverride.synchronousModeOff(in: dynamic).isPending { found.append(RollBack.unfinished) }
         return found
     }
 

@@ -12,6 +12,9 @@ import RaftIO
 /// - Safety: The primary leaves first, after it has paused the cluster. The replicas' daemons then promote nobody, and no lease is left
 ///   that could expire when they stop.
 struct RollBack {
+    static let pauseReason: String = "rolling back to Patroni"
+    static let unfinished: String = "a rollback is unfinished: run `pgbastion migrate step resume` on the primary"
+
     let site: MigrationSite
 
     private var configuration: NodeConfiguration { site.configuration }
@@ -25,8 +28,8 @@ struct RollBack {
         if !record.mayLeave {
             if site.hasRaftState { try await obtainLeave() }
             if site.hasRaftState, !site.isStandby, configuration.raft.join {
-                let inForce: InheritedStandbys? = try await standbysInForce()
-                record.standbys = inForce ?? record.standbys
+                let state: JSONValue = try await site.ask(operation: "state.export")
+                record.standbys = Self.standbysInForce(state: state, primary: site.name) ?? record.standbys
             }
             record.mayLeave = true
             try await site.asServiceUser { [record] () throws(BastionError) in try record.save(for: configuration) }
@@ -40,8 +43,10 @@ struct RollBack {
         let holdsNames: Bool = !site.isStandby && site.patroniProcess == nil
         let names: String? = holdsNames ? record.standbys?.standbyNames(cluster: membership?.clusterID) : nil
         let configFile: String = record.configFile
+        // Patroni names only the replicas that it has back, which may be fewer than the count.
+        let overridesPatroni: Bool = (record.standbys?.required ?? 0) > 1
         try await site.asServiceUser { () async throws(BastionError) in
-            try site.files(configFile: configFile).restoreOriginals(holding: names)
+            try site.files(configFile: configFile).restoreOriginals(holding: names, overridesPatroni: overridesPatroni)
             if MachineInspection.postmaster(site.dataDirectory) == nil { try await startServer(configFile: configFile) }
         }
         try await patroni.run(verb: "start")
@@ -62,8 +67,9 @@ struct RollBack {
             throw BastionError(.preconditionFailed, "node \"\(site.name)\" is not Patroni's leader", hint: "run this step on the primary")
         }
         let files: PatroniFiles = site.files(configFile: configFile)
-        if try files.holdsStandbyNames {
-            try await renewSynchronousStandbys(source: source, configFile: configFile)
+        let off: PatroniOverride = .synchronousModeOff(in: source.dynamic)
+        if try files.holdsStandbyNames || off.isPending {
+            if off.original.isSynchronousMode { try await renewSynchronousStandbys(off: off, source: source, configFile: configFile) }
             try await site.asServiceUser { () throws(BastionError) in try files.releaseStandbyNames() }
         }
         guard !keepsPause else { return "Patroni manages the cluster, and stays paused" }
@@ -73,12 +79,13 @@ struct RollBack {
 
     /// Safety: after its restart, Patroni 3.0 believes its store that it has a synchronous standby, but leaves the setting out of every
     /// `postgresql.conf` that it writes. Turning its mode off and on makes it choose anew. The held names are in force meanwhile.
-    private func renewSynchronousStandbys(source: PatroniSource, configFile: String) async throws(BastionError) {
+    private func renewSynchronousStandbys(off: PatroniOverride, source: PatroniSource, configFile: String) async throws(BastionError) {
         let api: PatroniAPI = try PatroniAPI(local: source.local)
         let hint: String = "let this node change Patroni's configuration (restapi.allowlist), then repeat this step"
-        try await api.patch(change: ["synchronous_mode": .bool(false)], hint: hint)
+        try await api.patch(change: off.applyingPatch, hint: hint)
         try await waitForStandbys(areChosen: false, configFile: configFile)
-        try await api.patch(change: ["synchronous_mode": source.usesQuorumCommit ? .string("quorum") : .bool(true)], hint: hint)
+        try await site.asServiceUser { () throws(BastionError) in try site.files(configFile: configFile).stopOverridingPatroni() }
+        try await api.patch(change: off.restoringPatch, hint: hint)
         try await waitForStandbys(areChosen: true, configFile: configFile)
     }
 
@@ -118,16 +125,16 @@ struct RollBack {
             hint: "run `pgbastion migrate step roll-back` on \(primary) first, then repeat this step")
     }
 
-    /// Safety: a former replica's record lacks the members that had left Patroni before it, so that of the last one names no standby.
+    /// Safety: after a switchover, the rule in force may differ from the one that the migration began with.
     ///
+    /// - Parameter state: The cluster's `state export`.
     /// - Returns: nil if the cluster does not replicate synchronously.
-    private func standbysInForce() async throws(BastionError) -> InheritedStandbys? {
-        let state: JSONValue = try await site.ask(operation: "state.export")
+    static func standbysInForce(state: JSONValue, primary: String) -> InheritedStandbys? {
         guard let mode = state.text(at: "synchronous.mode"), mode != "off" else { return nil }
         let members: [JSONValue] = state["nodes"]?.elements ?? []
         var nodes: [NodeName] = []
         for member in members {
-            guard let text = member.text(at: "name"), text != site.name, let name = NodeName(text) else { continue }
+            guard let text = member.text(at: "name"), text != primary, let name = NodeName(text) else { continue }
             if member.text(at: "role") != "witness", member.member(at: "tags.nosync")?.isOn != true { nodes.append(name) }
         }
         guard !nodes.isEmpty else { return nil }
@@ -144,7 +151,7 @@ struct RollBack {
     private func pauseCluster(state: JSONValue) async throws(BastionError) {
         // A pause that ends by itself would allow a failover later.
         if state.text(at: "paused.until") != nil { try await site.ask(operation: "resume") }
-        try await site.ask(operation: "pause", input: ["reason": "rolling back to Patroni"])
+        try await site.ask(operation: "pause", input: ["reason": .string(Self.pauseReason)])
         let paused: JSONValue = try await site.ask(operation: "state.export")
         guard paused.text(at: "primary.name") == site.name, paused.member(at: "operations.active")?.elements?.isEmpty == true,
             !site.isStandby

@@ -3,6 +3,7 @@ import ConfigFiles
 import Glibc
 import Operations
 import PostgresControl
+import RaftIO
 
 /// Replaces Patroni by pgbastion on one node while PostgreSQL keeps running (decision 0056). Every step can be repeated.
 struct TakeOver {
@@ -32,10 +33,7 @@ struct TakeOver {
         try await SystemdUnit.pgbastion.run(verb: "enable")
         try await patroni.run(verb: "stop")
         try await SystemdUnit.pgbastion.run(verb: "start")
-        try await Polling.wait(for: "\(site.name) to be healthy under pgbastion") { () async throws(BastionError) in
-            try await site.ask(operation: "wait", input: ["conditions": .array([.string("healthy,node=\(site.name)")])])
-            return true
-        }
+        try await waitUntilHealthy()
         return "pgbastion manages \(site.name)"
     }
 
@@ -56,13 +54,52 @@ struct TakeOver {
         return "the migration of \(site.name) is finished; do not start \(record.patroniUnit) again"
     }
 
+    // MARK: Joining
+
+    private func waitUntilHealthy() async throws(BastionError) {
+        var watch: JoinWatch = JoinWatch()
+        var obstacle: String?
+        try await Polling.wait(for: "\(site.name) to be healthy under pgbastion") { () async throws(BastionError) in
+            do throws(BastionError) {
+                try await site.ask(operation: "wait", input: ["conditions": .array([.string("healthy,node=\(site.name)")])])
+            } catch {
+                guard configuration.raft.join else { throw error }
+                let state: JSONValue? = await ownState()
+                let members: [PeerHello] = await answeringPeers()
+                obstacle = watch.observe(state: state, members: members)
+                if obstacle == nil { throw error }
+            }
+            return true
+        }
+        guard let obstacle else { return }
+        throw BastionError(
+            .unavailable, "node \"\(site.name)\" could not join: \(obstacle)",
+            hint: "repeat this step when `pgbastion status` works on the primary, or run `pgbastion migrate step roll-back`")
+    }
+
+    private func ownState() async -> JSONValue? {
+        do throws(BastionError) { return try await site.ask(operation: "state.export") } catch { return nil }
+    }
+
+    private func answeringPeers() async -> [PeerHello] {
+        var hellos: [PeerHello] = []
+        for peer in configuration.cluster.peers {
+            do throws(BastionError) { hellos.append(try await hello(of: peer)) } catch { continue }
+        }
+        return hellos
+    }
+
+    private func hello(of peer: HostAndPort) async throws(BastionError) -> PeerHello {
+        try await BootstrapCheck(configuration: configuration).hello(host: peer.host.text, port: peer.port.number)
+    }
+
     // MARK: While Patroni runs
 
     private func prepare() async throws(BastionError) {
         let (source, cluster) = try await site.patroni()
         try refuse((site.isStandby ? [] : source.obstacles) + (try await localObstacles(source: source, cluster: cluster)))
         try await requirePause(source: source, cluster: cluster)
-        if site.isStandby { try await requirePrimary() }
+        let member: PeerHello? = site.isStandby ? try await requirePrimary() : nil
         guard let unit = source.process?.unit, let configFile = source.configFile else { return }
         let state: String = configuration.node.stateDirectory
         let wasEnabled: Bool = try await SystemdUnit(name: unit).property("UnitFileState") == "enabled"
@@ -70,7 +107,7 @@ struct TakeOver {
             site.record
             ?? MigrationRecord(
                 patroniUnit: unit, wasEnabled: wasEnabled, configFile: configFile, members: cluster.members.map(\.name),
-                standbys: source.inheritedStandbys, formerEntries: TextFiles.entries(state))
+                standbys: MigrationRecord.standbys(source: source, member: member), formerEntries: TextFiles.entries(state))
         try ServiceAccount(configuration).createDirectory(state, mode: 0o750)
         try await site.asServiceUser { () async throws(BastionError) in
             let files: PatroniFiles = site.files(configFile: configFile)
@@ -98,12 +135,14 @@ struct TakeOver {
     }
 
     /// Safety: the leader's Patroni turns synchronous replication off when its replicas' Patronis are gone, even while it is paused.
-    private func requirePrimary() async throws(BastionError) {
+    ///
+    /// - Returns: The handshake of a member.
+    private func requirePrimary() async throws(BastionError) -> PeerHello {
         var failure: BastionError?
         for peer in configuration.cluster.peers {
             do throws(BastionError) {
                 _ = try await SharedConfiguration.fetch(from: peer.description, own: configuration)
-                return
+                return try await hello(of: peer)
             } catch {
                 failure = failure ?? error
             }
@@ -125,6 +164,9 @@ struct TakeOver {
         }
         if !site.isStandby, cluster.leader?.name != site.name { found.append("this server is writable, but is not Patroni's leader") }
         if source.isSynchronous, configuration.synchronous.mode == nil { found.append("synchronous.mode is not set: \(again)") }
+        if !site.isStandby, !source.obstacles.contains(RollBack.unfinished), let file = source.configFile {
+            if try site.files(configFile: file).holdsStandbyNames { found.append(RollBack.unfinished) }
+        }
         if MachineInspection.postmaster(site.dataDirectory) == nil { found.append("PostgreSQL does not run") }
         if let complaint = RunningServer.complaint(configuration) { found.append(complaint) }
         let patroniPort: Int? = source.local.text(at: "restapi.listen").flatMap { PatroniAddress($0, defaultPort: 8008)?.port }

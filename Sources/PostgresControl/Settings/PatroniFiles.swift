@@ -96,10 +96,13 @@ package struct PatroniFiles: Sendable {
     ///
     /// - Parameter standbyNames: Commits wait for these until Patroni names others. They go into the file that `postgresql.conf`
     ///   includes, because Patroni rewrites `postgresql.conf` when it starts, and may leave synchronous replication off for a while.
-    package func restoreOriginals(holding standbyNames: String?) throws(BastionError) {
+    /// - Parameter overridesPatroni: They also go into `postgresql.auto.conf`, and so count even when Patroni has named others.
+    package func restoreOriginals(holding standbyNames: String?, overridesPatroni: Bool) throws(BastionError) {
         if let standbyNames {
+            let line: String = "\(Self.standbyNames) = \(SettingsFile.quoted(standbyNames)) \(Self.holdMark)"
+            try deleteOverride()
             try deleteLines(in: baseFile) { $0.hasSuffix(Self.holdMark) }
-            try append(line: "\(Self.standbyNames) = \(SettingsFile.quoted(standbyNames)) \(Self.holdMark)", to: baseFile)
+            for file in overridesPatroni ? [baseFile, autoFile] : [baseFile] { try append(line: line, to: file) }
             try edit(file: layout.configFile) { AutoConfiguration.removing([Self.standbyNames], from: $0) }
         }
         try deleteLines(in: layout.configFile) { $0.hasSuffix(LocalConfiguration.includeMark) }
@@ -114,8 +117,21 @@ package struct PatroniFiles: Sendable {
         get throws(BastionError) { try DurableFiles.read(baseFile)?.contains(Self.holdMark) ?? false }
     }
 
+    /// The held names then count only while Patroni names none.
+    package func stopOverridingPatroni() throws(BastionError) {
+        try deleteOverride()
+        reload()
+    }
+
+    /// `ALTER SYSTEM` rewrites its file without comments, so the line is also recognized by its copy in the base file.
+    private func deleteOverride() throws(BastionError) {
+        let base: [Substring] = (try DurableFiles.read(baseFile) ?? "").split(separator: "\n")
+        try deleteLines(in: autoFile) { $0.hasSuffix(Self.holdMark) || base.contains("\($0) \(Self.holdMark)") }
+    }
+
     /// Leaves `synchronous_standby_names` to Patroni.
     package func releaseStandbyNames() throws(BastionError) {
+        try deleteOverride()
         try deleteLines(in: baseFile) { $0.hasSuffix(Self.holdMark) }
         reload()
     }
