@@ -78,7 +78,7 @@ help:
 	@echo "make guide      compatibility: every bash block of ../shared/operations-guide.md, if that file exists (as root)"
 	@echo "make chaos      random faults on three machines under load, each healed within a minute: MINUTES=10, SEED=n (as root)"
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
-	@echo "make test-migration  from real Patroni to pgbastion and back, under write load: FILTER=regex (as root)"
+	@echo "make test-migration  from real Patroni to pgbastion and back, under write load: FILTER=regex, PATRONI=4.1.5 (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
 	@echo "make test-major-upgrade  pg_upgrade of a cluster under load, with rollbacks and kills: UPGRADES=\"14:18 15:17\", MEGABYTES=1024, PARTS=\"kills\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
@@ -145,7 +145,7 @@ IO_TESTS = ^(Secrecy|ProxyServer|BackupArchive|Bastion|RaftIO|HTTPAPI|Operations
 RUN_TESTS = $(INSTALL_BUILD)/release/pgbastionPackageTests.xctest --testing-library swift-testing
 LAB_PACKAGE = .build/lab-package
 RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) OLD_PROGRAM=$(abspath $(OLD_PROGRAM)) \
-	Tests/Recovery/run.py --package $(LAB_PACKAGE)/pgbastion_*.deb
+	LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) Tests/Recovery/run.py --package $(LAB_PACKAGE)/pgbastion_*.deb
 
 # Servers and clusters mostly wait. So the tests are compiled beside the groups that need the program alone, and the scenarios, a third of
 # the time, run beside everything else; what only computes gives way.
@@ -208,12 +208,17 @@ test-recovery: setup program
 	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
 
 # One lab at a time: the tests measure how long commits pause.
-test-migration: setup program
+test-migration: setup program $(PATRONI:%=.build/patroni-%)
 	@$(MAKE) --no-print-directory lab-package
 	@Tests/run.sh "migration from Patroni" $(RUN_RECOVERY) '^migration\..*$(FILTER)'
 	@for script in $(if $(FILTER),,clients replicas features); do \
 		Tests/run.sh "what Patroni users rely on: $$script" Tests/Patroni/$$script.py $(PROGRAM) || exit 1; \
 	done
+
+# Another version than Debian's, whose dependencies it uses.
+.build/patroni-%:
+	/usr/bin/python3 -m venv --clear .build/pip
+	.build/pip/bin/pip install --quiet --disable-pip-version-check --no-deps --target $@ patroni==$*
 
 # The package that the lab installs: fast instead of small.
 lab-package:

@@ -1,13 +1,21 @@
-"""A cluster of Debian's Patroni with etcd and HAProxy, and a client that writes through HAProxy all the time."""
+"""A cluster of Debian's Patroni with etcd and HAProxy, and a client that writes through HAProxy all the time.
+
+LAB_PATRONI names a directory into which pip has installed another version of Patroni.
+"""
 
 import itertools
 import json
+import os
+import re
+import shutil
 import time
+from pathlib import Path
 
 from Lab import expect, wait
 from Lab.clients import Client
 from Lab.wire import Session
 
+OTHER_PATRONI = os.environ.get("LAB_PATRONI")
 DATA = "/var/lib/postgresql/15/main"
 # With the characters that a password file must escape.
 REPLICATION_PASSWORD = "re:pl\\ic 4tion"
@@ -34,14 +42,25 @@ SELECT name, setting FROM pg_settings WHERE name IN ('work_mem', 'maintenance_wo
 """
 
 
+def patroni_version() -> str:
+    source = Path(OTHER_PATRONI or "/usr/lib/python3/dist-packages") / "patroni/version.py"
+    return re.search(r"^__version__ = '(.+)'", source.read_text(), re.MULTILINE)[1]
+
+
+def confirmations(standby_names: str) -> int:
+    """How many standbys a commit waits for under this value of synchronous_standby_names."""
+    count = re.match(r"(?:ANY |FIRST )?(\d+) ?\(", standby_names)
+    return int(count[1]) if count else int(standby_names != "")
+
+
 class Traffic(Client):
-    """Commits rows through HAProxy. Remembers when, and whether a commit was made without synchronous standbys."""
+    """Commits rows through HAProxy. Remembers when, and whether a commit waited for fewer than `required` standbys."""
 
     pause = 0.05
 
-    def __init__(self, lab, address):
+    def __init__(self, lab, address, required):
         super().__init__(address)
-        self.lab, self.commits, self.asynchronous = lab, [time.monotonic()], []
+        self.lab, self.required, self.commits, self.weakened = lab, required, [time.monotonic()], []
 
     def connect(self) -> Session:
         return Session(self.address, user="postgres")
@@ -49,18 +68,18 @@ class Traffic(Client):
     def turn(self):
         if self.lab.ledger.insert(self.session, count=1, timeout=30):
             self.commits.append(time.monotonic())
-        if self.session.query("SHOW synchronous_standby_names", 10)[0] == [[""]]:
-            self.asynchronous.append(time.monotonic())
+        ((names,),) = self.session.query("SHOW synchronous_standby_names", 10)[0]
+        if confirmations(names) < self.required:
+            self.weakened.append(f"{names!r} at {time.monotonic() - self.lab.started:.1f} s")
 
-    def verify(self, label: str, is_synchronous: bool = True) -> None:
+    def verify(self, label: str) -> None:
         """For the time since the last call."""
         now = time.monotonic()
         wait("a commit through HAProxy", 60, lambda: self.commits[-1] > now)
         gap, start = max((later - earlier, earlier) for earlier, later in itertools.pairwise(list(self.commits)))
         print(f"{label}: {len(self.commits)} commits, longest gap {gap:.2f} s", flush=True)
         expect(gap <= LONGEST_GAP, f"{label}: no commit for {gap:.1f} s from {start - self.lab.started:.1f} s on ({self.error})")
-        if is_synchronous and self.asynchronous:
-            expect(False, f"{label}: synchronous replication was off at {self.asynchronous[0] - self.lab.started:.1f} s")
+        expect(not self.weakened, f"{label}: commits waited for too few standbys: {self.weakened[:1]}")
         self.commits = self.commits[-1:]
 
 
@@ -70,6 +89,7 @@ class PatroniCluster:
     def __init__(self, lab, names=("node1", "node2", "node3"), dynamic=None):
         self.lab, self.names = lab, list(names)
         self.dynamic = {"synchronous_mode": True} | (dynamic or {})
+        self.required = self.dynamic.get("synchronous_node_count", 1) if self.dynamic["synchronous_mode"] else 0
         self.balancer = lab.machine("balancer", watched=False)
         self.nodes = [lab.machine(f"node{number}") for number in range(1, len(names) + 1)]
         self.leader = self.nodes[0]
@@ -80,7 +100,11 @@ class PatroniCluster:
         self.balancer.write("/etc/haproxy/haproxy.cfg", HAPROXY + servers)
         self.balancer.run("systemctl start etcd")
         self.leader.run("install -d -o postgres /store/wal", log=False)
+        if OTHER_PATRONI:
+            shutil.copytree(OTHER_PATRONI, lab.store / "patroni")
         for node, name in zip(self.nodes, names, strict=True):
+            if OTHER_PATRONI:
+                node.write("/etc/patroni_env.conf", "PYTHONPATH=/store/patroni\n")
             node.write("/etc/patroni/config.yml", json.dumps(self._configuration(node, name), indent=2), mode=0o640, owner="postgres")
             node.run("systemctl enable --now patroni")
             lab.leave_operator_files(node)
@@ -91,13 +115,15 @@ class PatroniCluster:
         self.nodes[-1].sql("ALTER SYSTEM SET work_mem = '9MB'; SELECT pg_reload_conf()")
         self.balancer.run("systemctl start haproxy")
         self.before = self.fingerprint()
-        self.access_files = self._access_files()
-        self.traffic = Traffic(lab, (self.balancer.address, 5000))
+        self.access_files, self.dynamic_before = self._access_files(), self.view("config")
+        version = self.view("patroni")["patroni"]["version"]
+        expect(version == patroni_version(), f"Patroni {version} runs instead of {patroni_version()}")
+        self.traffic = Traffic(lab, (self.balancer.address, 5000), self.required)
         self.traffic.start()
         lab.writers.append(self.traffic)
         # HAProxy begins with every server up, and may lead the first session to a replica.
         wait("commits through HAProxy", 60, lambda: len(self.traffic.commits) > 5)
-        self.traffic.commits, self.traffic.asynchronous = self.traffic.commits[-1:], []
+        self.traffic.commits, self.traffic.weakened = self.traffic.commits[-1:], []
 
     def _configuration(self, node, name):
         parameters = {
@@ -150,8 +176,8 @@ class PatroniCluster:
     def slots(self, node) -> set[str]:
         return set(node.sql("SELECT slot_name FROM pg_replication_slots").split()) | ({"archiver"} if node is not self.leader else set())
 
-    def view(self) -> dict:
-        return json.loads(self.leader.run("curl -sf http://localhost:8008/cluster", log=False))
+    def view(self, path: str = "cluster") -> dict:
+        return json.loads(self.leader.run(f"curl -sf http://localhost:8008/{path}", log=False))
 
     def wait_managed(self) -> None:
         """Patroni manages every node, is not paused, and PostgreSQL waits for the standbys that Patroni names."""
@@ -168,9 +194,9 @@ class PatroniCluster:
                 line.split("|") for line in self.leader.sql("SELECT application_name, sync_state FROM pg_stat_replication").split()
             )
             expect(len(streams) == len(self.names) - 1 and set(streams) < set(self.names), f"the replicas are {streams}")
-            named = {member["name"] for member in view["members"] if member["role"] == "sync_standby"}
-            count = self.dynamic.get("synchronous_node_count", 1) if self.dynamic["synchronous_mode"] else 0
-            expect(len(named) == count and named == {name for name in streams if streams[name] == "sync"}, f"{named} and {streams} differ")
+            named = {member["name"] for member in view["members"] if member["role"] in ("sync_standby", "quorum_standby")}
+            state, count = ("quorum", len(streams)) if self.dynamic["synchronous_mode"] == "quorum" else ("sync", self.required)
+            expect(len(named) == count and named == {name for name in streams if streams[name] == state}, f"{named} and {streams} differ")
             return True
 
         wait("Patroni manages the cluster", 120, is_managed, 0.5)
@@ -190,8 +216,10 @@ class PatroniCluster:
 
     def verify_rolled_back(self, label: str) -> None:
         self.wait_managed()
-        self.traffic.verify(label, self.dynamic["synchronous_mode"])
+        self.traffic.verify(label)
         self.verify_unchanged()
+        dynamic = self.view("config")
+        expect(dynamic == self.dynamic_before, f"Patroni's dynamic configuration has changed:\n{self.dynamic_before}\n{dynamic}")
         expect(self._access_files() == self.access_files, "pg_hba.conf is not as it was")
         self.verify_only_patroni()
 
@@ -201,7 +229,7 @@ class PatroniCluster:
             expect(left.split() == ["enabled", "disabled"], f"pgbastion is not gone from {node.name}:\n{left}")
 
     def verify_migrated(self, label: str) -> None:
-        self.traffic.verify(label, self.dynamic["synchronous_mode"])
+        self.traffic.verify(label)
         self.verify_unchanged()
         status = self.leader.status()
         expect(sorted(node["name"] for node in status["nodes"] if node["healthy"]) == sorted(self.names), f"unhealthy: {status}")

@@ -2,9 +2,10 @@
 
 import json
 import os
+import time
 
 from Lab import expect, pages, short, wait
-from patroni_cluster import ACCESS_RULES, DATA, REPLICATION_PASSWORD, PatroniCluster
+from patroni_cluster import ACCESS_RULES, DATA, REPLICATION_PASSWORD, PatroniCluster, patroni_version
 from runbook_runs import KILL_LOOP, last_run, report
 
 PAGE = "docs/migrating-from-patroni.md"
@@ -54,6 +55,17 @@ def finish(lab, cluster, label):
     return output
 
 
+def configure_by_hand(cluster):
+    cluster.leader.run("test -e /etc/pgbastion/pgbastion.yaml || pgbastion migrate patroni --write")
+    for node in cluster.nodes[1:]:
+        node.run("pgbastion migrate patroni --write --token-file -", stdin=cluster.leader.read("/etc/pgbastion/api-token"))
+
+
+def step(node, name, refusal=None):
+    output = node.run(f"pgbastion migrate step {name} --yes", check=not refusal)
+    expect(not refusal or (output.status == 3 and refusal in output), f"{name} on {node.name} is not refused:\n{output}")
+
+
 @short
 def test_page(lab):
     cluster = start(lab)
@@ -100,26 +112,21 @@ def test_killed_in_every_step(lab):
 
 def test_rollback_from_every_step(lab):
     cluster = start(lab)
-    for step in ("check-replica", "pause-patroni", "take-over-primary", "take-over-replica/node2", "take-over-replica/node3"):
-        cluster.leader.run(f"step={step}" + KILL_AT_STEP, timeout=600)
+    for name in ("check-replica", "pause-patroni", "take-over-primary", "take-over-replica/node2", "take-over-replica/node3"):
+        cluster.leader.run(f"step={name}" + KILL_AT_STEP, timeout=600)
+        began = time.monotonic()
         follow(lab, "Roll back", status=1)
-        expect(last_run(cluster.leader, RUNBOOK)[1][-1]["status"] == "rolled_back", f"the run is not rolled back from {step}")
-        cluster.verify_rolled_back(f"rollback from {step}")
+        expect(time.monotonic() - began < 110, f"the rollback from {name} has waited for a take-over to time out")
+        expect(last_run(cluster.leader, RUNBOOK)[1][-1]["status"] == "rolled_back", f"the run is not rolled back from {name}")
+        cluster.verify_rolled_back(f"rollback from {name}")
 
 
 def test_steps_by_hand(lab):
     """Without synchronous replication. Steps out of order are refused, and a rollback is possible after a switchover."""
     cluster = start(lab, dynamic={"synchronous_mode": False})
     node1, node2, node3 = cluster.nodes
-
-    def step(node, name, refusal=None):
-        output = node.run(f"pgbastion migrate step {name} --yes", check=not refusal)
-        expect(not refusal or (output.status == 3 and refusal in output), f"{name} on {node.name} is not refused:\n{output}")
-
-    node1.run("test -e /etc/pgbastion/pgbastion.yaml || pgbastion migrate patroni --write")
+    configure_by_hand(cluster)
     expect(node1.run("pgbastion migrate patroni --write", check=False).status == 3, "an existing file was replaced")
-    for node in (node2, node3):
-        node.run("pgbastion migrate patroni --write --token-file -", stdin=node1.read("/etc/pgbastion/api-token"))
     for node in (node1, node2):
         for command in ("doctor --pre", "serve"):
             refused = node.run(f"timeout 30 pgbastion {command}", user="postgres", check=False)
@@ -133,7 +140,7 @@ def test_steps_by_hand(lab):
     step(node1, "finish", refusal="node3 has not been taken over")
     step(node3, "take-over")
     step(node3, "roll-back", refusal="is still managed by pgbastion")
-    cluster.traffic.verify("steps by hand", is_synchronous=False)
+    cluster.traffic.verify("steps by hand")
     cluster.verify_unchanged()
     expect(node1.sql("SHOW synchronous_standby_names") == "", "synchronous replication was turned on")
     node1.run("pgbastion switchover --to node2 --yes && pgbastion wait healthy")
@@ -144,3 +151,54 @@ def test_steps_by_hand(lab):
     step(cluster.leader, "resume")
     cluster.wait_managed()
     cluster.verify_only_patroni()
+
+
+def test_slow_steps_and_interrupted_resume(lab):
+    """Commits wait for two standbys all the time, and Patroni's dynamic configuration comes back as it was spelled."""
+    has_quorum = not patroni_version().startswith("3.")
+    mode = {"synchronous_mode": "quorum"} if has_quorum else {"synchronous_mode": "on", "synchronous_mode_strict": True}
+    cluster = start(lab, dynamic=mode | {"synchronous_node_count": 2, "pause": False, "ttl": 20, "retry_timeout": 5})
+    node1, node2, node3 = cluster.nodes
+    configure_by_hand(cluster)
+    step(node1, "pause")
+    step(node1, "take-over")
+    wait("Patroni has forgotten node1", 60, lambda: "node1" not in node2.run("curl -sf http://localhost:8008/cluster", log=False), 0.5)
+    step(node2, "take-over")
+    standbys = json.loads(node2.read("/var/lib/pgbastion/patroni-migration/record.json"))["standbys"]
+    expect(standbys["required"] == 2, f"as the Raft leader, node2 would settle for {standbys}")
+    step(node3, "take-over")
+
+    step(node1, "roll-back")
+    step(node2, "roll-back")
+    wait("Patroni has named a standby", 60, lambda: "synchronous_standby_names" in node1.read(f"{DATA}/postgresql.conf"), 0.2)
+    step(node3, "roll-back")
+    # The step then fails while Patroni's mode is off.
+    node1.run(f"chmod 0 {DATA}/postgresql.auto.conf")
+    failed = node1.run("pgbastion migrate step resume --yes", check=False)
+    node1.run(f"chmod 600 {DATA}/postgresql.auto.conf")
+    expect(failed.status != 0 and cluster.view("config")["synchronous_mode"] is False, f"resume was not interrupted:\n{failed}")
+    step(node1, "check", refusal="a rollback is unfinished")
+    step(node1, "resume")
+    cluster.verify_rolled_back("slow steps")
+
+
+def test_take_over_ends_when_the_primary_is_rolled_back(lab):
+    """The rollback of a replica waits for its take-over, which outlives an interrupted run."""
+    cluster = start(lab)
+    node1, node2, node3 = cluster.nodes
+    configure_by_hand(cluster)
+    step(node1, "pause")
+    step(node1, "take-over")
+    held = "[Service]\nExecStartPre=/bin/sh -c 'until [ -e /store/go ]; do sleep 0.1; done'\n"
+    node2.write("/etc/systemd/system/pgbastion.service.d/held.conf", held)
+    node2.run("systemctl daemon-reload")
+    node2.run("(pgbastion migrate step take-over --yes; mv /store/output /store/ended) >/store/output 2>&1 &")
+    wait("the daemon of node2 is about to start", 60, lambda: "activating" in node2.run("systemctl is-active pgbastion", check=False), 0.5)
+    step(node1, "roll-back")
+    node2.write("/store/go", "")
+    ended = wait("the take-over ends", 60, lambda: node2.path("/store/ended").exists() and node2.read("/store/ended"), 0.5)
+    expect("could not join" in ended, f"the take-over says {ended}")
+    for node in (node2, node3):
+        step(node, "roll-back")
+    step(node1, "resume")
+    cluster.verify_rolled_back("rollback during a take-over")
