@@ -55,6 +55,17 @@ import Testing
         #expect(phase == last)
     }
 
+    /// `a` was assigned, and its hook refused. Both upgraded nodes have answered the next ballot.
+    private func vetoPromotion() {
+        run(until: .promote)
+        bench.cluster.release(.cleanStop)
+        _ = bench.decide()
+        bench.cluster.must(.assignPrimary(assignment(2, "a", timeline: 3, parent: 1, .released, operation: "up-promote")))
+        bench.cluster.must(.abandonAssignment(token: FencingToken(2), reason: "the hook refused"))
+        bench.cluster.release(.fenced)
+        for node in ["a", "b"] { bench.reports[name(node)]?.pledgedBallot = FencingToken(3) }
+    }
+
     private func duty(of node: String, stage: UpgradeProgress.Stage?, system: UInt64 = systemID) -> UpgradeDuty? {
         var found: PostgresFacts = facts(node, nil)
         found.data = DataVersion(major: system == systemID ? 15 : 18, systemIdentifier: system)
@@ -152,6 +163,45 @@ import Testing
         bench.wait(100_000)
         bench.step()
         #expect(phase == .undo)
+    }
+
+    @Test func `AG27 promotions that were all vetoed roll back to the retained replica`() {
+        vetoPromotion()
+        bench.wait(119_000)
+        bench.step()
+        #expect(phase == .promote)
+        bench.wait(1000)
+        bench.step()
+        #expect(phase == .undo && state.systemIdentifier == systemID && state.operation?.to == name("c"))
+        #expect(state.postgresUpgrade?.history.last?.detail.contains("the hook refused") == true)
+        #expect(state.brokenInvariant(after: state) == nil)
+    }
+
+    @Test(arguments: ["promoted", "served", "silent", "unpledged", "leased", "unreleased", "assigned"])
+    func `AG27 nothing is rolled back automatically if the new version may have accepted a write`(doubt: String) {
+        vetoPromotion()
+        switch doubt {
+        case "promoted": bench.reports[name("a")]?.facts?.server?.timeline = TimelineID(3)
+        case "served": bench.cluster.state.timelines[1].forkLSN = LSN(5000)
+        case "silent": bench.silent = [name("b")]
+        case "unpledged": bench.reports[name("a")]?.pledgedBallot = FencingToken(2)
+        case "leased": bench.reports[name("a")]?.guardStatus?.state = .armed
+        case "unreleased": bench.cluster.state.primary?.released = nil
+        default: bench.cluster.must(.assignPrimary(assignment(3, "b", timeline: 4, parent: 1, .released, operation: "up-promote")))
+        }
+        bench.wait(120_000)
+        bench.step()
+        #expect(phase == .promote)
+    }
+
+    @Test func `AG27 a replica watches closely for the primary's shutdown checkpoint`() {
+        let replica: AgentBench = AgentBench("b")
+        replica.context.state.postgresUpgrade = Self.record
+        replica.context.state.postgresUpgrade?.phase = .hold
+        for _ in 0..<4 { replica.turn() }
+        #expect(!replica.evaluate().contains(.watchClosely))
+        replica.context.state.postgresUpgrade?.phase = .stop
+        #expect(replica.evaluate().contains(.watchClosely))
     }
 
     @Test func `AG27 after the promotion only the retained replica is a way back`() throws {

@@ -9,8 +9,8 @@ struct UpgradeDriver: Sendable {
     static let prepareLimit: Duration = .seconds(1800)
     /// Limit: for the replicas to replay the shutdown checkpoint.
     static let replayLimit: Duration = .seconds(60)
-    /// Limit: for the first assignment of a primary of the new version.
-    static let assignmentLimit: Duration = .seconds(120)
+    /// Limit: for the promotion of a server of the new version.
+    static let promotionLimit: Duration = .seconds(120)
 
     private enum Verdict {
         case wait
@@ -80,9 +80,11 @@ struct UpgradeDriver: Sendable {
         case .replicas: return newBase(upgrade: upgrade, context: context).map(Verdict.promote) ?? .wait
         case .promote:
             if isServing { return .advance(.analyze, detail: "writes go to \(state.primary?.node ?? upgrade.primary)") }
-            // Without an assignment nothing was written.
-            let isStuck: Bool = state.lastToken == upgrade.token && hasLasted(phaseSince, for: Self.assignmentLimit, context: context)
-            return isStuck && upgrade.mode != nil ? .fail("no node of PostgreSQL \(upgrade.to) could be promoted") : .wait
+            guard upgrade.mode != nil, hasLasted(phaseSince, for: Self.promotionLimit, context: context),
+                hasAcceptedNoWrite(upgrade: upgrade, context: context)
+            else { return .wait }
+            let cause: String = state.lastToken == upgrade.token ? "" : state.operation.map { " (\($0.detail))" } ?? ""
+            return .fail("no node of PostgreSQL \(upgrade.to) could be promoted\(cause)")
         case .analyze:
             guard state.operation == nil, let report = context.fresh(state.primary?.node)?.upgrade, report.id == upgrade.id,
                 report.hasAnalyzed
@@ -135,6 +137,21 @@ struct UpgradeDriver: Sendable {
         guard members.count == expected.count, upgrade.retained.map({ context.fresh($0)?.stopped != nil }) ?? true else { return nil }
         return UpgradeBase(
             systemIdentifier: server.systemIdentifier, timeline: server.timeline, primary: members[0], replicas: Array(members.dropFirst()))
+    }
+
+    /// Safety: a server that was promoted is on a new timeline, even if its promotion was never recorded. So nothing was written if the
+    /// last lease was given back, and every upgraded node has pledged since, holds no lease, and is still on its first timeline.
+    private func hasAcceptedNoWrite(upgrade: PostgresUpgrade, context: PolicyContext) -> Bool {
+        let state: ClusterState = context.state
+        guard state.lastToken != upgrade.token else { return true }
+        guard state.operation?.phase == .pledge, state.primary?.released != nil,
+            let served = state.timelines.last(where: { $0.forkLSN != nil }), served.token == upgrade.token
+        else { return false }
+        return ([upgrade.primary] + upgrade.replicas).allSatisfy { node in
+            guard let report = context.fresh(node), let guardState = report.guardStatus?.state else { return false }
+            return report.pledgedBallot > state.lastToken && [.empty, .standby, .fenced].contains(guardState)
+                && report.position?.timeline == served.timeline
+        }
     }
 
     private func hasLasted(_ since: ClockStamp?, for limit: Duration, context: PolicyContext) -> Bool {

@@ -22,7 +22,9 @@ package struct PrimaryAdvisor: Sendable {
         self.wallTime = wallTime
     }
 
-    package var hints: [RecoveryHint] { [manualUpgrade ?? acceptance ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData }
+    package var hints: [RecoveryHint] {
+        [manualUpgrade ?? acceptance ?? vetoedUpgrade ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData
+    }
 
     private var manualUpgrade: RecoveryHint? {
         ManualUpgrade(state: state, report: { reports[$0] }).map { manual in
@@ -30,6 +32,18 @@ package struct PrimaryAdvisor: Sendable {
                 problem: manual.problem, condition: "to continue with the upgraded data",
                 steps: [.init(on: node, run: manual.acceptCommand)])
         }
+    }
+
+    /// A rollback is no way out, because it needs a promotion too.
+    private var vetoedUpgrade: RecoveryHint? {
+        let hook: String = HookAction.beforePromotion.rawValue
+        guard let upgrade = state.postgresUpgrade, upgrade.phase == .promote || upgrade.phase == .undo, state.primary?.phase != .serving,
+            let version = upgrade.targetVersion, let veto = state.operation?.phases.last(where: { $0.detail.contains(hook) })
+        else { return nil }
+        return RecoveryHint(
+            problem: "clients wait for a primary of PostgreSQL \(version); \(veto.detail)",
+            condition: "after correcting or removing hooks.\(hook)",
+            steps: state.dataNodes.filter { $0.standing == .ready }.map { .init(on: $0.name, run: "pgbastion config reload") })
     }
 
     private var openUpgrade: RecoveryHint? {

@@ -9,7 +9,16 @@ package enum PostgresUpgradeStatusOperation: CatalogueOperation {
         examples: ["pgbastion postgres upgrade-status"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> PostgresUpgradeOutput {
-        PostgresUpgradeOutput(upgrade: await context.gateway.view().postgresUpgrade)
+        let view: ClusterView = await context.gateway.view()
+        var output: PostgresUpgradeOutput = PostgresUpgradeOutput(upgrade: view.postgresUpgrade)
+        // While it runs, a hint says what it waits for.
+        for hint in view.hints ?? [] where view.postgresUpgrade?.isRunning == true {
+            let condition: String = hint.condition.map { "\($0), " } ?? ""
+            let risk: String = hint.mayLoseData ? " (acknowledged commits may be lost)" : ""
+            output.summary += "; " + VisibleText.line(hint.problem)
+            output.next += hint.steps.map { "\(condition)run `\($0.command)` on \($0.node)\(risk)" }
+        }
+        return output
     }
 }
 
