@@ -54,6 +54,14 @@ import Testing
         try expectOnly(major: 18)
     }
 
+    @Test func `AG27 an unfinished migration from Patroni refuses an upgrade`() throws {
+        defer { directory.remove() }
+        try makeCluster(at: input.dataDirectory, wal: directory.file("wal"), major: 15)
+        #expect(try UpgradeChecker.fileProblem(to: 18, input: input) == nil)
+        try DurableFiles.makeDirectory(input.stateDirectory + "/" + PatroniFiles.migrationDirectoryName)
+        #expect(try UpgradeChecker.fileProblem(to: 18, input: input)?.contains("Patroni") == true)
+    }
+
     @Test(arguments: 0...2)
     func `AG27 the old data directory comes back from every stage`(completed: Int) throws {
         defer { directory.remove() }
