@@ -59,7 +59,7 @@ RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -
 
 .PHONY: help begin setup build program tests demo test lint format docs simulate mutations fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
 	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-clients test-recovery lab-package \
-	test-migration test-major-upgrade
+	test-migration test-major-upgrade lab-servers
 
 help:
 	@echo "make setup      install the Debian packages that are missing"
@@ -80,7 +80,7 @@ help:
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
 	@echo "make test-migration  from real Patroni to pgbastion and back, under write load: FILTER=regex (as root)"
 	@echo "make test-postgres  adapter tests and a short story of a cluster for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
-	@echo "make test-major-upgrade  pg_upgrade of a cluster under load, with rollbacks and kills: UPGRADES=\"14:18 15:17\", MEGABYTES=1024, PARTS=\"kills\""
+	@echo "make test-major-upgrade  pg_upgrade of a cluster under load, with rollbacks and kills: UPGRADES=\"14:18 15:17\", MEGABYTES=1024, PARTS=\"kills lab\""
 	@echo "make test-slots  readers of changes over SWITCHOVERS=100 and KILLS=30, with PostgreSQL 15 and the newest, or VERSIONS=\"16\""
 	@echo "make test-clients  five drivers through SWITCHOVERS=50 and daemon restarts, session state, access rules, PgBouncer: PARTS=\"state\", SEED=n"
 	@echo "make test-upgrade-from PROGRAM=path  a cluster of an older program is upgraded node by node under load"
@@ -204,7 +204,7 @@ chaos: setup program
 test-recovery: setup program
 	@command -v minio >/dev/null || test -x .build/minio/bin/minio || \
 		micromamba create -q -y -p $(CURDIR)/.build/minio --override-channels -c conda-forge minio-server
-	@$(MAKE) --no-print-directory lab-package
+	@$(MAKE) --no-print-directory lab-package lab-servers
 	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
 
 # One lab at a time: the tests measure how long commits pause.
@@ -220,6 +220,10 @@ lab-package:
 	@rm -rf $(LAB_PACKAGE)
 	@LEVEL=0 packaging/deb.sh $(INSTALL_BUILD) $(PACKAGE_VERSION) $(LAB_PACKAGE) >/dev/null
 
+# The other versions of PostgreSQL that Tests/Recovery/test_major_upgrade.py installs: a lab cannot download them.
+lab-servers:
+	@cd Tests/Postgres && python3 -B -c 'import servers; servers.programs(14); servers.programs(18)'
+
 # A cluster of an older program, PROGRAM (may be packed with xz), becomes one of this program under load.
 test-upgrade-from: setup
 	$(MAKE) program PROGRAM=$(INSTALL_BUILD)/pgbastion
@@ -230,9 +234,15 @@ test-postgres: setup program tests
 	@Tests/run.sh "PostgreSQL $(VERSIONS)" Tests/Postgres/versions.py $(PROGRAM) $(VERSIONS)
 
 test-major-upgrade: setup program
+ifneq ($(PARTS),lab)
 	@$(MAKE) --no-print-directory setup PACKAGES=xfsprogs
-	@Tests/run.sh "major upgrades $(UPGRADES)" $(AS_ROOT) env PATH="$$PATH" \
-		Tests/Postgres/major_upgrade.py --megabytes $(MEGABYTES) $(if $(PARTS),--parts "$(PARTS)") $(PROGRAM) $(UPGRADES)
+	@Tests/run.sh "major upgrades $(UPGRADES)" $(AS_ROOT) env PATH="$$PATH" Tests/Postgres/major_upgrade.py --megabytes $(MEGABYTES) \
+		$(if $(PARTS),--parts "$(filter-out lab,$(PARTS))") $(PROGRAM) $(UPGRADES)
+endif
+ifneq ($(filter lab,$(or $(PARTS),lab)),)
+	@$(MAKE) --no-print-directory lab-package lab-servers
+	@Tests/run.sh "major upgrades in the lab" $(RUN_RECOVERY) --jobs 2 '^major_upgrade\..*$(FILTER)'
+endif
 
 test-slots: export SWITCHOVERS := $(SWITCHOVERS)
 test-slots: export KILLS := $(KILLS)

@@ -106,6 +106,11 @@ class Lab:
             machine.power_on()
         return machine
 
+    def nodes(self, size: int) -> list[Machine]:
+        """The machines node1 to node`size`. Missing ones are added."""
+        existing = {machine.name: machine for machine in self.machines}
+        return [existing.get(f"node{number}") or self.machine(f"node{number}") for number in range(1, size + 1)]
+
     def write_hosts_files(self) -> None:
         text = "127.0.0.1 localhost\n" + "".join(f"{machine.address} {machine.name}\n" for machine in self.machines)
         for machine in self.machines:
@@ -145,8 +150,7 @@ class Lab:
 
     def cluster(self, size: int = 3, settings: dict[str, str] | None = None) -> list[Machine]:
         """A healthy cluster of node1 (the primary) to node`size`, as docs/first-hour.md creates it. Missing machines are added."""
-        existing = {machine.name: machine for machine in self.machines}
-        nodes = [existing.get(f"node{number}") or self.machine(f"node{number}") for number in range(1, size + 1)]
+        nodes = self.nodes(size)
         for node in nodes:
             self.configure(node, join=None if node is nodes[0] else nodes[0], settings=settings)
             node.run("systemctl enable --now pgbastion")

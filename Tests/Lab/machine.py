@@ -240,7 +240,9 @@ class Machine:
 
     def sql(self, statements: str, timeout: float = 180, database: str = "postgres") -> str:
         """What the machine's own PostgreSQL returns to its superuser, unaligned."""
-        return self.run(f"psql -XAtq -v ON_ERROR_STOP=1 -p 5434 {database}", timeout, user="postgres", stdin=statements, log=False).strip()
+        # Debian runs the newest psql that is installed, and conda-forge's looks for the socket elsewhere.
+        command = f"psql -XAtq -v ON_ERROR_STOP=1 -h /run/postgresql -p 5434 {database}"
+        return self.run(command, timeout, user="postgres", stdin=statements, log=False).strip()
 
     @property
     def server(self) -> str:

@@ -21,7 +21,7 @@ start-fast=y
 
 def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
     """Has one base backup. The state backup is made by the last node."""
-    nodes = [lab.machine(f"node{number}") for number in range(1, size + 1)]
+    nodes = lab.nodes(size)
     first = nodes[0]
     for node in nodes:
         node.write("/etc/pgbackrest.conf", pgbackrest)
