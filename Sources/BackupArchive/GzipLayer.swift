@@ -83,10 +83,10 @@ final class GzipLayer {
             let isCompressed = start.starts(with: [0x1f, 0x8b, 8])
             throw BastionError(
                 .invalidData, "\"\(file.path)\" is not a pgbastion backup",
-                detail: isCompressed ? "another program compressed it; what is in it may be whole" : "it does not begin like one",
-                hint: isCompressed ? "compress it as backups are: gunzip -c \(file.path) | gzip -9n > whole.tar.gz" : nil)
+                detail: isCompressed ? "it was recompressed; its contents may be intact" : "it has no gzip header",
+                hint: isCompressed ? "recompress it: gunzip -c \(file.path) | gzip -9n > whole.tar.gz" : nil)
         }
-        guard start.count == 15, file.size >= 20 else { throw damaged("it is cut off") }
+        guard start.count == 15, file.size >= 20 else { throw damaged("it is truncated") }
         // An empty first member in front of a second one would pass the checksum of the second.
         let isEmptyStored = start[10] & 0x06 == 0 && start[11] == 0 && start[12] == 0
         let isEmptyFixed = start[10] & 0x06 == 0x02 && start[10] & 0xf8 == 0 && start[11] & 0x03 == 0
@@ -114,38 +114,13 @@ final class GzipLayer {
     private static func littleEndian(_ number: UInt32) -> [UInt8] { (0..<4).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) } }
 }
 
-/// Eight bytes a step, each by a table of its own.
-///
-/// - Source: RFC 1952, section 8; M. Kounavis and F. Berry, "A Systematic Approach to Building High Performance Software-based
-///   CRC Generators", 2005.
+/// The checksum of gzip (RFC 1952, section 8), computed by zlib.
 struct CRC32 {
-    /// Table `k` has the remainder of each byte with `k` zero bytes behind it.
-    private static let tables: [UInt32] = {
-        var tables = (0..<256).map { (index: Int) -> UInt32 in
-            (0..<8).reduce(UInt32(index)) { (value: UInt32, _) -> UInt32 in value & 1 == 1 ? 0xedb8_8320 ^ (value >> 1) : value >> 1 }
-        }
-        for index in 256..<8 * 256 { tables.append(tables[Int(tables[index - 256] & 0xff)] ^ (tables[index - 256] >> 8)) }
-        return tables
-    }()
-
-    private var register: UInt32 = 0xffff_ffff
-    var value: UInt32 { ~register }
+    private(set) var value: UInt32 = 0
 
     mutating func add(_ bytes: UnsafeRawBufferPointer) {
-        var register = register
-        var offset = 0
-        CRC32.tables.withUnsafeBufferPointer { tables in
-            while bytes.count - offset >= 8 {
-                let word = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)) ^ UInt64(register)
-                register = 0
-                for place in 0..<8 {
-                    let byte = Int(truncatingIfNeeded: word >> UInt64(8 * place)) & 0xff
-                    register ^= tables[(7 - place) << 8 | byte]
-                }
-                offset += 8
-            }
-            for byte in bytes[offset...] { register = tables[Int((register ^ UInt32(byte)) & 0xff)] ^ (register >> 8) }
-        }
-        self.register = register
+        // zlib restarts the checksum when it is given a null pointer.
+        guard let start = bytes.baseAddress else { return }
+        value = pgb_crc32(value, start, bytes.count)
     }
 }

@@ -2,7 +2,7 @@
 #include "pgb_library.h"
 
 // Loaded with the first function: only backups need them.
-#define TAKE(...) PGB_TAKE("libarchive.so.13", __VA_ARGS__)
+#define TAKE(...) PGB_TAKE(PGB_LIBARCHIVE, __VA_ARGS__)
 
 TAKE(const char *, archive_error_string, (struct archive *a), a)
 TAKE(la_int64_t, archive_filter_bytes, (struct archive *a, int filter), a, filter)
@@ -50,6 +50,12 @@ TAKE(int, archive_entry_sparse_count, (struct archive_entry *entry), entry)
 TAKE(const char *, archive_entry_symlink, (struct archive_entry *entry), entry)
 
 void pgb_archive_fail(struct archive *archive, int number, const char *text) {
-    void (*fail)(struct archive *, int, const char *, ...) = pgb_library_function("libarchive.so.13", "archive_set_error");
+    void (*fail)(struct archive *, int, const char *, ...) = pgb_library_function(PGB_LIBARCHIVE, "archive_set_error");
     fail(archive, number, "%s", text);
 }
+
+// From zlib.h, whose package the build does not need otherwise. dlsym also searches the libraries that libarchive depends on.
+static unsigned long crc32_z(unsigned long crc, const unsigned char *bytes, size_t count);
+TAKE(unsigned long, crc32_z, (unsigned long crc, const unsigned char *bytes, size_t count), crc, bytes, count)
+
+uint32_t pgb_crc32(uint32_t crc, const void *bytes, size_t count) { return (uint32_t)crc32_z(crc, bytes, count); }

@@ -2,7 +2,7 @@
 #include "pgb_library.h"
 
 // Loaded with the first function: the client, the guard and a witness need none of them.
-#define TAKE(...) PGB_TAKE("libpq.so.5", __VA_ARGS__)
+#define TAKE(...) PGB_TAKE(PGB_LIBPQ, __VA_ARGS__)
 
 TAKE(int, PQbackendPID, (const PGconn *conn), conn)
 TAKE(void, PQclear, (PGresult *res), res)

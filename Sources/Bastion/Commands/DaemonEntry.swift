@@ -26,6 +26,7 @@ package enum DaemonEntry {
                 detail: "PostgreSQL refuses to run as root, and the daemon starts it as its own user",
                 hint: "start it as the owner of the data directory, for instance with the shipped systemd unit")
         }
+        try RequiredLibraries.load(isWitness: configuration.kind == .witness)
         if configuration.nodeSettings.checksInvariants { try InvariantLog.current?.recordStart(process: "daemon") }
         raiseFileLimit()
         pgb_keep_little_memory()
@@ -42,7 +43,7 @@ package enum DaemonEntry {
             logs.write(.info, "PostgreSQL uses port \(postgres.port) (\(postgres.portOrigin.rawValue))", ["event": "config.port"])
         }
         if let complaint = RunningServer.complaint(configuration) {
-            logs.write(.warn, "\(complaint): it is not taken over", ["event": "postgres.other_port", "hint": "make the two agree"])
+            logs.write(.warn, "\(complaint): not adopted", ["event": "postgres.other_port", "hint": "correct postgresql.port"])
         }
         // K04: another daemon of this node holds the ports as well; it is what has to be named.
         try RaftLogStore.requireUnused(directory: configuration.raft.dataDirectory)

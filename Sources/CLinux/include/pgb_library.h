@@ -1,6 +1,9 @@
 // Libraries that only some commands need: each brings others along, and a program that is linked with them maps all of them at every start.
 #pragma once
 
+#define PGB_LIBPQ "libpq.so.5"
+#define PGB_LIBARCHIVE "libarchive.so.13"
+
 // The function of a shared library, which is loaded with the first one. Ends the process when there is none, as the dynamic linker would.
 void *pgb_library_function(const char *library, const char *name);
 
