@@ -31,8 +31,7 @@ import Testing
         #expect(try Fixture.bytes(contents) == Fixture.bytes())
     }
 
-    @Test func `files that root writes belong to the owner of the directory (F06)`() throws {
-        guard geteuid() == 0 else { return }
+    @Test(.enabled(if: geteuid() == 0)) func `files that root writes belong to the owner of the directory (F06)`() throws {
         let directory = folder.file("owned")
         var repository = Fixture.repository(directory)
         let owner = folder.file("owner")

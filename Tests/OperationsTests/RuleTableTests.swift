@@ -47,7 +47,6 @@ import Testing
     }
 
     @Test func `docs protocol.md tells every rule of the protocol, once`() throws {
-        guard FileManager.default.fileExists(atPath: "\(Self.package)/docs/protocol.md") else { return }
         let text = String(decoding: try Data(contentsOf: URL(filePath: "\(Self.package)/docs/protocol.md")), as: UTF8.self)
         // The assumptions are in docs/guarantees.md, the checks have no number.
         for id in RuleTable.decisive.map(\.id) where !id.hasPrefix("AS") && id.last?.isNumber == true {

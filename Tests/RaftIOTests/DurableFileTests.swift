@@ -60,8 +60,8 @@ import Testing
     @Test(.enabled(if: geteuid() == 0)) func `on a full disk the old file stays and the new one leaves nothing`() throws {
         let disk = "\(temporary.path)/disk"
         try DurableFile.createDirectory(disk)
-        // A container may forbid it even to root.
-        guard mount("tmpfs", disk, "tmpfs", 0, "size=64k") == 0 else { return }
+        // A container may forbid it even to root; the test is then reported as cancelled.
+        if mount("tmpfs", disk, "tmpfs", 0, "size=64k") != 0 { try Test.cancel("mounting a tmpfs is not permitted here") }
         defer { umount2(disk, Int32(MNT_DETACH)) }
         let large = [UInt8](repeating: 9, count: 200_000)
         #expect(DurableFileTests.replace("\(disk)/state", [1, 2, 3]) == 0)
