@@ -48,20 +48,19 @@ actor ReadinessInspector {
                 return $0.start != server.postmasterStartedAt || ContinuousClock.now - $0.at >= interval
             } ?? true
         guard isDue || haveFilesChanged else { return result }
-        // The health check does not count its own session.
-        await check(usedConnections: server.connections + 1)
+        await check()
         // A reload usually follows an edit, and changes the running values.
         last = (.now, server.postmasterStartedAt, result.problems.isEmpty && !haveFilesChanged)
         return result
     }
 
-    private func check(usedConnections: Int) async {
+    private func check() async {
         guard let version = DataDirectory.version(input.dataDirectory) else { return }
         // Taken first, so that an edit during the check causes another one.
         stamps = Dictionary(uniqueKeysWithValues: stamps.keys.map { ($0, FileStamp($0)) })
         let found: (answer: ReadinessQuery.Answer, settings: ReadinessQuery.Settings)?
         do {
-            found = try await ask(version: version, usedConnections: usedConnections)
+            found = try await ask(version: version)
         } catch {
             await session.close()
             if let problem = ReadinessInspector.problem(of: error) { result.problems = [problem] }
@@ -83,11 +82,11 @@ actor ReadinessInspector {
 
     /// The settings are a third of the cost, so they are read again only when they may have changed.
     private func ask(
-        version: PostgresVersion, usedConnections: Int
+        version: PostgresVersion
     ) async throws(SQLFailure) -> (answer: ReadinessQuery.Answer, settings: ReadinessQuery.Settings)? {
         let query: ReadinessQuery = ReadinessQuery(version: version, replicationUser: input.replicationUser)
         let tables: [SQLTable] = try await session.run(query.batch, within: input.healthTimeout)
-        guard let answer = ReadinessQuery.read(tables: tables, usedConnections: usedConnections) else { return nil }
+        guard let answer = ReadinessQuery.read(tables: tables) else { return nil }
         if let known = settings, known.generation == answer.settingsGeneration { return (answer, known.value) }
         let settingsTables: [SQLTable] = try await session.run(ReadinessQuery.settingsBatch, within: input.healthTimeout)
         guard let fresh = ReadinessQuery.readSettings(tables: settingsTables) else { return nil }

@@ -56,7 +56,8 @@ struct ReadinessQuery: Sendable {
             SELECT current_setting('config_file'), current_setting('hba_file'), current_setting('ident_file'),
               concat(pg_postmaster_start_time(), pg_conf_load_time(), ARRAY(SELECT xmin FROM pg_db_role_setting)),
               current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-                - coalesce(current_setting('reserved_connections', true)::int, 0);
+                - coalesce(current_setting('reserved_connections', true)::int, 0),
+              (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid());
             SELECT sourcefile, sourceline, lower(name), CASE WHEN error IS NOT NULL OR lower(name) IN (\(names)) THEN setting END, error
             FROM pg_file_settings ORDER BY seqno;
             SELECT 'hba', line_number, error FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL \(ident);
@@ -74,10 +75,8 @@ struct ReadinessQuery: Sendable {
     }
 
     /// nil when the tables are not those of `batch`.
-    ///
-    /// - Parameter usedConnections: Client sessions other than that of this check.
-    static func read(tables: [SQLTable], usedConnections: Int) -> Answer? {
-        guard tables.count == 4, let row = tables[0].rows.first?.map({ $0 ?? "" }), row.count == 5 else { return nil }
+    static func read(tables: [SQLTable]) -> Answer? {
+        guard tables.count == 4, let row = tables[0].rows.first?.map({ $0 ?? "" }), row.count == 6 else { return nil }
         var answer: Answer = Answer(settingsGeneration: row[3], configFile: row[0], files: [row[0], row[1], row[2]])
         for entry in tables[1].rows where entry.count == 5 { read(fileSetting: entry, into: &answer) }
         answer.areFilesValid = answer.problems.isEmpty
@@ -87,7 +86,7 @@ struct ReadinessQuery: Sendable {
             let message: String = "\(row[isHBA ? 1 : 2]), line \(rule[1] ?? "?"): \(error)"
             answer.problems.append(Readiness.Problem(message: message, blocksRestart: isHBA, blocksPromotion: isHBA))
         }
-        if let limit = Int(row[4]), usedConnections >= limit {
+        if let limit = Int(row[4]), let used = Int(row[5]), used >= limit {
             let message: String = "new clients are refused: all \(limit) connection slots for ordinary roles are in use"
             answer.problems.append(Readiness.Problem(message: message, blocksRestart: false, blocksPromotion: false))
         }

@@ -26,7 +26,8 @@ struct FactsQuery: Sendable {
               y.min_recovery_end_lsn, y.min_recovery_end_timeline,
               pg_snapshot_xmax(pg_current_snapshot()), current_setting('recovery_min_apply_delay')
             FROM pg_control_checkpoint() c, pg_control_recovery() y, (SELECT pg_is_in_recovery() AS rec) r,
-              (SELECT count(*) AS clients, min(xact_start) AS oldest FROM pg_stat_activity
+              (SELECT count(*) FILTER (WHERE application_name NOT IN ('pgbastion', 'pgbastion_slots')) AS clients,
+                min(xact_start) AS oldest FROM pg_stat_activity
                 WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()) a;
             PREPARE pgbastion_receiver AS
             SELECT status, sender_host, sender_port, \(version.receiverFlushColumn), received_tli, latest_end_lsn
