@@ -2,16 +2,16 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: backup-drill
-  title: Prove that an archive can be restored
+  title: Test that a state backup can be restored
   guide: "#backup-best-practices"
   description: >-
-    Restores the archive into a private directory, starts one isolated member on it, compares the state and removes everything
-    again. Nothing of the cluster is touched.
+    Restores the backup into a private directory, starts one isolated member on it, compares the state and removes everything
+    again. The cluster is not changed.
   risk: read
   scope: offline
   estimated: 30s
 parameters:
-  - { name: backup, type: backup, default: latest, prompt: Archive to restore }
+  - { name: backup, type: backup, default: latest, prompt: Backup to restore }
   - { name: data, type: boolean, default: false, prompt: Also restore the PostgreSQL data and measure RTO and RPO }
 timeout: 13h
 preconditions:

@@ -25,7 +25,7 @@ preconditions:
     check: standby.ready
     with: { context: "${params.new_context}", max_lag: "${params.max_lag}" }
     recheck: false
-    hint: "Look at the new cluster: `pgbastion lag --context NEW`."
+    hint: "Check the new cluster: `pgbastion lag --context NEW`."
 steps:
   - id: new-healthy
     context: "${params.new_context}"

@@ -67,4 +67,4 @@ postconditions:
     that: { path: "nodes[role=replica]", every: { streaming: { equals: true } }, allow_empty: true }
     level: warn
     message: "not every replica follows ${params.target} yet"
-    hint: "Look with `pgbastion lag`; the runbook reinit-replica clones one that cannot."
+    hint: "See `pgbastion lag`; the runbook reinit-replica clones one that cannot."

@@ -2,7 +2,7 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: primary-data-corruption
-  title: Replace a primary with corrupted data and clone it again
+  title: Replace a primary with corrupted data and re-clone it
   guide: "#scenario-primary-data-corruption"
   risk: destructive
   estimated: 20m

@@ -2,17 +2,17 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: recover-lost-quorum
-  title: Get the cluster back when the majority of the voters is gone for good
+  title: Recover from a permanent loss of quorum
   guide: [ "#disaster-recovery", "#scenario-lost-quorum-majority-of-nodes-down" ]
   description: >-
-    Run it on the survivor with the most advanced state, with the plans of the other survivors. It keeps its state and becomes the
+    Run it on the survivor with the most advanced state, with the recovery reports of the other survivors. It keeps its state and becomes the
     only voter. The other nodes join it, then the one with the newest data is promoted. If the majority can come back, wait for it.
-    With --ssh, the run fetches the plans and stops, resets and starts the nodes itself.
+    With --ssh, the run fetches the reports and stops, resets and starts the nodes itself.
   risk: destructive
   scope: offline
   estimated: 30m
 parameters:
-  - { name: plans, type: path, prompt: "Plans of the other survivors (`pgbastion raft recover -o json`, saved there)" }
+  - { name: plans, type: path, prompt: "Recovery reports of the other survivors (`pgbastion raft recover -o json`, saved there)" }
   - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
 vars:
   here: "${state.local.node}"
@@ -34,7 +34,7 @@ steps:
   - id: approve
     confirm:
       type: "${vars.here}"
-      message: "${vars.here} becomes the only voter. The nodes that are away now must be reset before they rejoin."
+      message: "${vars.here} becomes the only voter. The unreachable nodes must be reset before they rejoin."
   - id: stop
     when: { path: local.daemon_running, equals: true }
     manual:
@@ -147,5 +147,5 @@ postconditions:
   - { id: one-primary, check: one_primary }
   - id: all-vote
     that: { path: "nodes[*]", none: { name: { in: "${params.nodes}" }, raft.suffrage: { not_equals: voter } } }
-    message: "not every node of the list votes"
+    message: "not every listed node is a voter"
   - { id: not-paused-after, check: not_paused }

@@ -10,7 +10,7 @@ metadata:
   risk: disruptive
   estimated: 30m
 parameters:
-  - { name: node, type: node, required: true, prompt: Replica to clone again, where: { role: { not_equals: witness } } }
+  - { name: node, type: node, required: true, prompt: Replica to re-clone, where: { role: { not_equals: witness } } }
   - { name: from, type: node, prompt: Node to copy from (default is the primary) }
   - { name: method, type: enum, values: [ auto, rewind, basebackup ], default: auto, prompt: Copy method }
 timeout: 14h

@@ -2,11 +2,11 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: rejoin-node
-  title: Get a lost node back while the cluster is healthy
+  title: Rejoin a lost node to a healthy cluster
   guide: "#scenario-1-single-node-recovery-cluster-still-healthy"
   description: >-
-    No backup is needed - the node learns everything from the others. Its old consensus data is moved aside; its PostgreSQL data is
-    kept and cloned again only if it cannot follow.
+    No backup is needed: the node gets the cluster state from the others. Its old Raft state is moved aside; its PostgreSQL data is
+    kept, and re-cloned only if it cannot replicate.
   risk: destructive
   estimated: 30m
 parameters:
@@ -27,7 +27,7 @@ steps:
   - id: approve
     confirm:
       type: "${params.node}"
-      message: "The consensus data of ${params.node} is moved aside, and it learns everything from the others."
+      message: "The Raft state of ${params.node} is moved aside, and it gets the cluster state from the others."
   - id: remove
     title: A node cannot be reset while it is a member
     run: peer.remove

@@ -2,7 +2,7 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: resolve-split-brain
-  title: Keep one of two writable servers and clone the other again
+  title: Keep one of two writable servers and re-clone the other
   guide: "#split-brain-detection"
   description: >-
     Transactions that only the other server has are lost to the cluster. A rewind keeps its diverged WAL and a clone its data

@@ -2,7 +2,7 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: restore-complete-loss
-  title: Rebuild the cluster from a backup when every node has lost its consensus data
+  title: Restore the cluster from a backup after Raft state is lost on all nodes
   guide: [ "#raft-state-backup-and-restore", "#restore-procedures", "#scenario-2-complete-cluster-loss-restore-from-backup", "#disaster-recovery" ]
   description: >-
     Restores the cluster state on this node, and with restore_data the PostgreSQL data too. The other nodes join it, then
@@ -11,7 +11,7 @@ metadata:
   scope: offline
   estimated: 30m
 parameters:
-  - { name: backup, type: backup, default: latest, prompt: Archive to restore }
+  - { name: backup, type: backup, default: latest, prompt: Backup to restore }
   - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
   - { name: restore_data, type: boolean, default: false, prompt: No node has PostgreSQL data; restore it from its backup }
 vars:
@@ -38,7 +38,7 @@ preconditions:
     check: backup.exists
     with: { archive: "${params.backup}" }
     recheck: false
-    hint: "Choose another archive: `pgbastion backup list`."
+    hint: "Choose another backup: `pgbastion backup list`."
   - id: same-database
     that:
       any:
@@ -51,7 +51,7 @@ steps:
   - id: approve
     confirm:
       type: "${vars.here}"
-      message: "A new cluster of one voter, ${vars.here}, is made from ${params.backup}. What happened after that archive is forgotten."
+      message: "A new cluster of one voter, ${vars.here}, is restored from ${params.backup}. Later changes of the cluster state are lost."
   - id: stop
     when: { path: local.daemon_running, equals: true }
     manual:
@@ -156,5 +156,5 @@ postconditions:
   - { id: one-primary, check: one_primary }
   - id: all-vote
     that: { path: "nodes[*]", none: { name: { in: "${params.nodes}" }, raft.suffrage: { not_equals: voter } } }
-    message: "not every node of the list votes"
+    message: "not every listed node is a voter"
   - { id: not-paused-after, check: not_paused }

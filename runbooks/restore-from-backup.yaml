@@ -2,11 +2,11 @@ apiVersion: pgbastion.io/v1
 kind: Runbook
 metadata:
   name: restore-from-backup
-  title: Start a new cluster from a backup of PostgreSQL, at a point in time
+  title: Bootstrap a cluster from a base backup, with point-in-time recovery (PITR)
   guide: "#first-node-bootstrap"
   description: >-
     Run it on the machine of the first node, which has no data yet. The backup is read by pgBackRest, WAL-G or a command of your own, and
-    its WAL is replayed up to the target. The cluster that the backup is from is not touched. The way back: stop the service and run
+    its WAL is replayed up to the target. The original cluster is not changed. To undo it, stop the service and run
     `pgbastion node reset`.
   risk: reversible
   scope: offline
@@ -14,8 +14,8 @@ metadata:
 parameters:
   - { name: node, type: node, required: true, prompt: Name of this node }
   - { name: address, type: address, required: true, prompt: Address at which the other nodes will reach it }
-  - { name: method, type: string, default: pgbackrest, prompt: What reads the backup }
-  - { name: target, type: string, default: latest, prompt: "Replay up to (latest, or time=2026-02-17T02:00:00Z)" }
+  - { name: method, type: string, default: pgbackrest, prompt: Restore method }
+  - { name: target, type: string, default: latest, prompt: "Recovery target (latest, or time=2026-02-17T02:00:00Z)" }
 timeout: 7d
 preconditions:
   - id: no-config
@@ -26,9 +26,9 @@ preconditions:
   - id: no-data
     recheck: false
     that: { path: local.postgres.system_identifier, exists: false }
-    message: "there are PostgreSQL data, which would be taken as they are"
+    message: "the data directory is not empty, so nothing would be restored"
     hint: "Move the data directory aside: only an empty one is filled from a backup."
-  - { id: data-dir-empty, check: data_dir.empty, recheck: false, hint: "The node has consensus data already: `pgbastion node reset` moves it aside." }
+  - { id: data-dir-empty, check: data_dir.empty, recheck: false, hint: "The node has Raft state already: `pgbastion node reset` moves it aside." }
   - { id: ports-free, check: ports.free, recheck: false, hint: "Another program uses a port of the configuration: `pgbastion doctor --pre network`." }
   - { id: no-cluster, check: no_cluster_answers, recheck: false, hint: "A cluster answers: a node that joins it gets its data from there." }
 steps:
@@ -45,7 +45,7 @@ steps:
     manual:
       instructions: >-
         On ${params.node}: see that the program of the method finds the backup (for pgBackRest `pgbackrest info`), then
-        `systemctl start pgbastion`. `pgbastion status` says how far it is, and why it failed if it does.
+        `systemctl start pgbastion`. `pgbastion status` shows the progress, or the reason for a failure.
       remote: [ { run: machine.start, with: { node: "${params.node}", enable: true } } ]
       done_when: { path: primary.name, equals: "${params.node}" }
       timeout: 6d
@@ -64,7 +64,7 @@ steps:
       timeout: 10m
       stable_for: 2s
   - id: archive
-    title: The new cluster writes into no archive until you say so
+    title: The new cluster does not archive WAL until you configure it
     manual:
       instructions: >-
         Check the recovered LSN and last commit time in `pgbastion status`.

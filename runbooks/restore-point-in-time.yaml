@@ -5,13 +5,13 @@ metadata:
   title: Restore older cluster metadata (not PITR of the data)
   guide: "#scenario-3-point-in-time-recovery"
   description: >-
-    For a state that was damaged by a mistake. Stop pgbastion on every node first, and run it on the
-    primary. Only the cluster's state goes back; PostgreSQL data is not touched. What is there now is archived before.
+    Undoes mistaken changes of the cluster state. Stop pgbastion on every node first, and run it on the
+    primary. PostgreSQL data is not changed. The current state is backed up first.
   risk: destructive
   scope: offline
   estimated: 30m
 parameters:
-  - { name: at, type: time, required: true, prompt: "Take the newest archive not after (2026-02-15T02:00:00Z)" }
+  - { name: at, type: time, required: true, prompt: "Restore the newest backup up to this time (2026-02-15T02:00:00Z)" }
   - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
 timeout: 2d
 preconditions:
@@ -36,9 +36,9 @@ steps:
   - id: approve-time
     confirm:
       type: "${params.at}"
-      message: "Every change of the cluster's state after ${params.at} is forgotten: members, settings, history."
+      message: "Every change of the cluster state after ${params.at} is lost: members, settings, history."
   - id: restore
-    title: From here on as after a complete loss
+    title: Continue as after a complete loss
     call: { runbook: restore-complete-loss, params: { backup: "@${params.at}", nodes: "${params.nodes}" } }
   - { id: settings, title: What the restored settings would change, run: pgconfig.diff, on_failure: continue }
 postconditions:
@@ -46,5 +46,5 @@ postconditions:
   - { id: one-primary, check: one_primary }
   - id: all-vote
     that: { path: "nodes[*]", none: { name: { in: "${params.nodes}" }, raft.suffrage: { not_equals: voter } } }
-    message: "not every node of the list votes"
+    message: "not every listed node is a voter"
   - { id: not-paused-after, check: not_paused }

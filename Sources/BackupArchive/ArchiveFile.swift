@@ -13,7 +13,7 @@ package final class ArchiveFile: Sendable {
         // O_NONBLOCK: a FIFO in the place of a file must not hang the reader.
         let descriptor = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
-            if errno == ENOENT { throw BastionError(.notFound, "there is no archive \"\(path)\"") }
+            if errno == ENOENT { throw BastionError(.notFound, "there is no backup file \"\(path)\"") }
             if errno == ELOOP { throw ArchiveFile.notRegular(path) }
             throw RepositoryFile.failure("open", path)
         }
@@ -75,6 +75,6 @@ package final class ArchiveFile: Sendable {
     }
 
     private static func notRegular(_ path: String) -> BastionError {
-        BastionError(.invalidData, "\"\(path)\" is not an archive", detail: "it is not a regular file")
+        BastionError(.invalidData, "\"\(path)\" is not a backup file", detail: "it is not a regular file")
     }
 }

@@ -159,6 +159,6 @@ package final class ArchiveReader {
     }
 
     private func refused(_ reason: String) -> BastionError {
-        BastionError(.integrity, "the backup archive is not what the format allows", detail: reason)
+        BastionError(.integrity, "the backup archive has an invalid format", detail: reason)
     }
 }

@@ -65,7 +65,7 @@ package struct ArchiveVerifier: Sendable {
         }
         if sealed == nil {
             if report.outcome == .passed { report.outcome = .unsealed }
-            report.findings.append("there is no sidecar")
+            report.findings.append("the checksum file is missing")
         }
         return report
     }

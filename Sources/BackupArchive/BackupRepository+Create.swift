@@ -86,7 +86,7 @@ extension BackupRepository {
             passed(.linked)
         } catch {
             created.incomplete = BastionError(
-                .incomplete, "backup \"\(name)\" was written, but not sealed", detail: error.description)
+                .incomplete, "backup \"\(name)\" was written, but its checksum file was not", detail: error.description)
         }
         return created
     }
@@ -141,7 +141,7 @@ extension BackupRepository {
             if let manifest = try disagreement(file) {
                 _ = try RepositoryFile.move(partial, to: path(name + ".quarantine"))
                 throw BastionError(
-                    .integrity, "nodes hold different states at the same index",
+                    .integrity, "nodes have different states at the same log index",
                     detail: "other than the archive: \(manifest.state.disagree.joined(separator: ", "))",
                     hint: "the archive is kept as \"\(name).quarantine\"")
             }
@@ -150,7 +150,7 @@ extension BackupRepository {
         guard let manifest = report.manifest, manifest.archiveName == name else {
             throw BastionError(.integrity, "the archive is not the one that was announced", detail: "expected \"\(name)\"")
         }
-        report.findings.removeAll { $0 == "there is no sidecar" }
+        report.findings.removeAll { $0 == "the checksum file is missing" }
         return (report, manifest)
     }
 

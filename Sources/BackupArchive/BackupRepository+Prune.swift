@@ -40,7 +40,7 @@ extension BackupRepository {
         }
         if !failures.isEmpty {
             pruned.incomplete = BastionError(
-                .incomplete, "could not remove every archive that is to go", detail: failures.joined(separator: "; "))
+                .incomplete, "could not delete all expired backups", detail: failures.joined(separator: "; "))
         }
         return pruned
     }

@@ -103,7 +103,7 @@ package struct BackupRepository: Sendable {
 
     private func notCreated(_ path: String) -> BastionError {
         var error = RepositoryFile.failure("create directory", path)
-        error.hint = "make it and give it to the service user, or name another one with backup.dir or --dir"
+        error.hint = "create it for the service user, or choose another with backup.dir or --dir"
         return error
     }
 

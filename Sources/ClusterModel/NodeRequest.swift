@@ -80,7 +80,7 @@ package enum NodeReply: Sendable, Codable, Hashable {
 
     /// The answer of a kind that was not asked for.
     package static func mismatch(_ request: NodeRequest) -> BastionError {
-        BastionError(.internal, "a node gave the wrong kind of answer to \"\(request.name)\"")
+        BastionError(.internal, "a node sent an unexpected response to \"\(request.name)\"")
     }
 }
 

@@ -3,7 +3,7 @@
 package enum OutageBudget: String, Sendable, CaseIterable {
     case postgresCrashed = "PostgreSQL crashed"
     case machineLost = "the primary's machine is lost"
-    case leaderLostToo = "the same, and it also led the Raft group"
+    case leaderLostToo = "the same, and it was the Raft leader"
     case switchover = "switchover, after a checkpoint"
 
     package var milliseconds: Int64 {

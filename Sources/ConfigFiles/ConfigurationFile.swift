@@ -39,8 +39,8 @@ package enum ConfigurationFile {
         guard let root = document.node else { throw ConfigurationErrors(file, collector.errors) }
         for position in ConfigurationRedaction.marks(in: root) {
             collector.error(
-                "a secret was left out of this file when it was backed up", at: position,
-                hint: "put the secret in the place of \(Redactor.mark)")
+                "a secret was redacted from this file in the backup", at: position,
+                hint: "replace \(Redactor.mark) with the secret")
         }
         let configuration = ConfigurationReader(collector: collector, tokenFiles: tokenFiles).read(root)
         guard collector.errors.isEmpty, let configuration else { throw ConfigurationErrors(file, collector.errors) }

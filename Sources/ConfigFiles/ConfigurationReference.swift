@@ -22,7 +22,7 @@ package enum ConfigurationReference {
     package static var example: String {
         let head = """
             # Every key of pgbastion.yaml with its default, or with an example where there is none.
-            # Copy this file to /etc/pgbastion/pgbastion.yaml, take the # away from the lines you change, and check it with
+            # Copy this file to /etc/pgbastion/pgbastion.yaml, uncomment the lines you change, and check it with
             # `pgbastion config validate`. `pgbastion config init` writes a short file for this machine.
 
             """

@@ -58,7 +58,7 @@ extension BastionNode {
             }
             if let reply {
                 let name = state.node(member)?.name.rawValue ?? "another voter"
-                effects.append(.reply(id: reply, .success(ClusterReply(summary: "leadership moves to \(name)"))))
+                effects.append(.reply(id: reply, .success(ClusterReply(summary: "Raft leadership moves to \(name)"))))
             }
             return true
         case .failure(let refusal):
@@ -66,7 +66,7 @@ extension BastionNode {
                 refuse(
                     reply,
                     .refusal(
-                        "peer.caught_up", "leadership cannot be transferred: \(refusal)", "wait until a voter has caught up"))
+                        "peer.caught_up", "cannot transfer Raft leadership: \(refusal)", "wait until a voter has caught up"))
             }
             return false
         }

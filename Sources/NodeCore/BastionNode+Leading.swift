@@ -121,7 +121,7 @@ extension BastionNode {
             handOver(to: nil)
             refuse(
                 removal.id,
-                BastionError(.notLeader, "leadership moves away from \"\(removal.record.name)\" first", hint: "repeat the request"))
+                BastionError(.notLeader, "Raft leadership moves away from \"\(removal.record.name)\" first", hint: "repeat the request"))
         case .answer(let id, let result): answer(id: id, result)
         case nil: break
         }
@@ -136,7 +136,7 @@ extension BastionNode {
         else { return }
         leadership.recordTransferAttempt(now: now)
         if handOver(to: nil) {
-            log(.warning, "raft.disk_stall", "hands leadership over: a write has waited for more than 1 s", ["rule": "RA18"])
+            log(.warning, "raft.disk_stall", "transferring Raft leadership: a write has waited for more than 1 s", ["rule": "RA18"])
         }
     }
 
@@ -148,14 +148,14 @@ extension BastionNode {
         {
             leadership.recordTransferAttempt(now: now)
             if handOver(to: target) {
-                log(.warning, "raft.placement", "hands leadership over: only another member reaches the primary", ["rule": "RA17"])
+                log(.warning, "raft.placement", "transferring Raft leadership: only another member reaches the primary", ["rule": "RA17"])
             }
         } else if primary == identity.memberID,
             let target = leadership.successorAwayFromPrimary(state: state, raft: raft, reports: reports.byNode, now: now)
         {
             leadership.recordTransferAttempt(now: now)
             if handOver(to: target) {
-                log(.info, "raft.placement", "hands leadership over: the primary runs on this node", ["rule": "RA17"])
+                log(.info, "raft.placement", "transferring Raft leadership: the primary runs on this node", ["rule": "RA17"])
             }
         }
     }

@@ -37,7 +37,7 @@ extension BastionNode {
                 let next: ScheduleAdvisor.Action = ScheduleAdvisor(observed: observed).postpone(plan, after: steps, because: why)
                 return carryOut(next, of: plan, after: steps, mayJudge: false)
             }
-            if isLate { return end(plan, .refused, "given up after 5 min: \(plan.message)") }
+            if isLate { return end(plan, .refused, "abandoned after 5 min: \(plan.message)") }
             log(.info, "plan.begins", "\(plan.action.text), as planned", ["plan": plan.id, "request_id": metadata.requestID.rawValue])
             let before = raft.lastIndex
             handle(request, id: 0, metadata, nil)

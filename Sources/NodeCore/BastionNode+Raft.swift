@@ -269,8 +269,8 @@ extension BastionNode {
 
     private mutating func failPending() {
         let lost = BastionError(
-            .unavailable, "this node is no longer the leader; the outcome of the request is not known",
-            hint: "look at the status, then try again")
+            .unavailable, "this node is no longer the Raft leader; the outcome of the request is not known",
+            hint: "check `pgbastion status`, then retry")
         for id in proposals.removeAll() { refuse(id, lost) }
         for id in membershipChanges.removeAll() { refuse(id, lost) }
     }

@@ -33,7 +33,7 @@ extension BastionNode {
             return refuse(id, ProposalRefusal.notLeader(leader: raft.leader).asError(leader: leaderName))
         }
         guard isReadyLeader || raft.role != .leader, state.cluster != nil else {
-            return refuse(id, BastionError(.busy, "the leader is not ready yet", hint: "try again in a second"))
+            return refuse(id, BastionError(.busy, "the Raft leader is not ready yet", hint: "try again in a second"))
         }
         log(.info, "request.received", "request received", ["request_id": m.requestID.rawValue, "request": request.name, "actor": m.actor])
         requests.record(request, id: id, metadata: m)
@@ -112,7 +112,7 @@ extension BastionNode {
                 command, rules: rules, actor: m.actor, requestID: m.idempotencyKey, trace: m.requestID,
                 reply: .init(id: id, success: reply, rejectionMeansAlreadySo: rejectionMeansAlreadySo))
         case .failOver(let primary, let to, let loss):
-            cancelWaitingFailover(because: "replaced by an order of \(m.actor)", actor: m.actor, trace: m.requestID)
+            cancelWaitingFailover(because: "replaced by a request of \(m.actor)", actor: m.actor, trace: m.requestID)
             let acceptance: ClusterCommand? = FailoverPlanner(observed: observed, metadata: m).dataAcceptance(
                 from: primary, to: to, allowedLoss: loss)
             if let acceptance { propose(acceptance, rules: ["SE5"], actor: m.actor, trace: m.requestID) }
@@ -130,7 +130,7 @@ extension BastionNode {
             progressRemovals()
         case .transferLeadership(let node):
             // Before the transfer: a leader that transfers proposes nothing.
-            recordChange("raft.transfer", "leadership is to move to \(node?.name.rawValue ?? "the best voter")", m, node: node?.name)
+            recordChange("raft.transfer", "Raft leadership is to move to \(node?.name.rawValue ?? "the best voter")", m, node: node?.name)
             handOver(to: node.map { ServerID(rawValue: $0.memberID.rawValue) }, reply: id)
         }
     }
@@ -201,7 +201,7 @@ extension BastionNode {
         }
         // There is no operation to follow.
         reply.operationID = nil
-        let steps = reply.alreadySo ? ["nothing: it is so already"] : review.steps
+        let steps = reply.alreadySo ? ["nothing to do"] : review.steps
         reply.plan = OperationPlan(checks: [PlanCheck("cluster.has_quorum", true, or: "")] + review.checks, steps: steps)
         reply.target = review.target
         return .success(reply)

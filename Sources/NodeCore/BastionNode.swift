@@ -213,7 +213,7 @@ package struct BastionNode: Sendable {
         switch report {
         case .status: break
         case .refused(let rule, let reason, _):
-            log(.warning, "guard.refused", "the guard refused an order: \(reason)", ["rule": rule])
+            log(.warning, "guard.refused", "the guard refused a request: \(reason)", ["rule": rule])
         }
     }
 

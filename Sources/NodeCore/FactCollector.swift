@@ -65,7 +65,7 @@ struct FactCollector {
         let lost: [SlotForecast.Fate] = slotFates(on: record.name).filter { $0.state == .impossible }
         assessment.slotObstacle = lost.first.map { (first: SlotForecast.Fate) -> String in
             let names: String = lost.map { "\"\($0.slot)\"" }.joined(separator: ", ")
-            return "logical slot \(names) cannot be carried to \"\(record.name)\": \(first.reason ?? "not known why")"
+            return "logical slot \(names) cannot be copied to \"\(record.name)\": \(first.reason ?? "unknown reason")"
         }
         // A server that is down already has nothing to lose by a restart.
         assessment.restartObstacle = report?.facts?.server == nil ? nil : report?.facts?.readiness?.restartObstacle

@@ -41,14 +41,14 @@ struct UpgradeReadiness {
     /// RA20: why nothing can be planned; nil: every member reads plans.
     static func refusalOfPlans(in state: ClusterState) -> BastionError? {
         guard state.cluster != nil, !state.knowsPlans else { return nil }
-        return olderMember("members.upgraded", "knows no planned changes")
+        return olderMember("members.upgraded", "cannot read scheduled operations")
     }
 
     /// RA20: what a member of an older release could not take part in is refused to all.
     static func olderMember(_ check: String, _ lack: String) -> BastionError {
         .refusal(
             check, "a member still runs 1.0.0, which \(lack), or does not answer",
-            "upgrade every member, see `pgbastion version --cluster`; a cluster that has just begun takes it a second later")
+            "upgrade every member, see `pgbastion version --cluster`; on a new cluster, retry in a second")
     }
 }
 

@@ -19,8 +19,8 @@ package enum MetricCatalogue {
         .init("raft_peers_count", .gauge, "Voters this node can reach now, itself included."),
         .init("raft_peers_configured", .gauge, "Voters of the present configuration."),
         .init("raft_failures_tolerated", .gauge, "Voters that may be lost before quorum is lost."),
-        .init("raft_is_leader", .gauge, "1 on the leader."),
-        .init("raft_leader_changes_total", .counter, "Times this node saw another node become leader than the one before."),
+        .init("raft_is_leader", .gauge, "1 on the Raft leader."),
+        .init("raft_leader_changes_total", .counter, "Changes of Raft leader seen by this node."),
         .init("raft_apply_latency_seconds", .histogram(fast), "Time from proposal to applied."),
         .init("raft_snapshot_latency_seconds", .histogram(fast), "Time to make a snapshot."),
     ]
@@ -88,7 +88,7 @@ package enum MetricCatalogue {
             "proxy_connections_active", .gauge, "Client connections now.", labels: ["port_type"],
             known: MetricDefinition.each(ports)),
         .init(
-            "proxy_routing_errors_total", .counter, "Sessions that could not be led to a server.",
+            "proxy_routing_errors_total", .counter, "Sessions that could not be routed to a server.",
             labels: ["port_type", "reason"],
             known: MetricDefinition.each(ports, ["no_backend", "backend_connect_failed"])),
         .init(
@@ -102,12 +102,12 @@ package enum MetricCatalogue {
         .init(
             "proxy_hold_seconds", .histogram([0.05, 0.1, 0.25, 0.5, 1, 2, 3, 4, 5]),
             "Time new sessions waited for the end of a switchover."),
-        .init("proxy_epoch", .gauge, "Token of the primary the proxy leads to."),
+        .init("proxy_epoch", .gauge, "Fencing token of the primary that the proxy routes to."),
     ]
 
     // 0 for each server while the pool is off.
     static let pool: [MetricDefinition] = [
-        .init("pool_connections_idle", .gauge, "Server connections opened in advance.", labels: ["backend"]),
+        .init("pool_connections_idle", .gauge, "Idle pool connections; always 0, because pooling is not implemented.", labels: ["backend"]),
         .init("pool_connections_in_use", .gauge, "Server connections of the pool in use.", labels: ["backend"]),
         .init(
             "pool_connections_acquired_total", .counter, "Server connections given to clients.",
@@ -119,18 +119,18 @@ package enum MetricCatalogue {
 
     static let node: [MetricDefinition] = [
         .init(
-            "vip_transitions_total", .counter, "Times the virtual address was taken or lost.", labels: ["direction"],
+            "vip_transitions_total", .counter, "Times the virtual IP was taken or lost.", labels: ["direction"],
             known: MetricDefinition.each(["acquired", "lost"])),
-        .init("vip_owned", .gauge, "1 while this node has the virtual address."),
+        .init("vip_owned", .gauge, "1 while this node has the virtual IP."),
         .init("split_brain", .gauge, "1 while two writable servers are seen."),
         .init("paused", .gauge, "1 while automatic actions are paused."),
         .init("paused_since_timestamp_seconds", .gauge, "When the pause began, 0 without one."),
         .init("synchronous_degraded", .gauge, "1 while commits wait for fewer replicas than configured."),
         .init("directive_oldest_pending_seconds", .gauge, "Age of the oldest pending directive."),
         .init("runbook_lock_age_seconds", .gauge, "Age of the runbook lock."),
-        .init("state_digest_mismatch", .gauge, "1 on the leader while the members' digests of the state differ."),
+        .init("state_digest_mismatch", .gauge, "1 on the Raft leader while the members' digests of the state differ."),
         .init("build_info", .gauge, "1, with the version.", labels: ["version", "commit"]),
-        .init("tls_not_after_timestamp_seconds", .gauge, "End of a certificate.", labels: ["certificate"]),
+        .init("tls_not_after_timestamp_seconds", .gauge, "Expiry time of a certificate.", labels: ["certificate"]),
     ]
 
     package static let backup: [MetricDefinition] = [

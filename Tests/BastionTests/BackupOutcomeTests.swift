@@ -126,6 +126,6 @@ import Testing
     @Test func `offline the catalogue cannot be told, which is a warning`() async throws {
         try folder.make(entries: 3, committed: 3)
         let made = try await create()
-        #expect(made.exitStatus == 0 && made.warnings.contains { $0.contains("catalogue") }, "\(made.warnings)")
+        #expect(made.exitStatus == 0 && made.warnings.contains { $0.contains("could not record") }, "\(made.warnings)")
     }
 }

@@ -41,7 +41,7 @@ import Testing
         let moved = doubts([try answer("node2", from: "node2", cluster: ClusterID(rawValue: 78)), try answer("node3", port: 8301)])
         #expect(moved.count == 1 && moved[0].contains("another cluster"), "\(moved)")
         let hung = doubts([try answer("node2", doubt: "no answer within 5 s"), try answer("node3", port: 8301)])
-        #expect(hung.count == 1 && hung[0].contains("does not answer as a member"), "\(hung)")
+        #expect(hung.count == 1 && hung[0].contains("failed member authentication"), "\(hung)")
     }
 
     @Test func `a daemon that hangs accepts connections and says nothing: it is not taken for one that is gone`() async throws {

@@ -114,13 +114,13 @@ import Testing
         #expect(try await plan().warnings == ["this node has no PostgreSQL: it is a witness"])
         let name = try #require(TextFiles.entries(folder.backups).first { $0.hasSuffix(".tar.gz") && $0 != "latest.tar.gz" })
         try await store()
-        #expect(try await plan("\(folder.backups)/\(name)").warnings.contains { $0.contains("a newer good archive") })
+        #expect(try await plan("\(folder.backups)/\(name)").warnings.contains { $0.contains("a newer valid backup") })
         let year = wallClockMilliseconds() + 365 * 86_400_000
         #expect(try await plan(now: year).warnings.contains { $0.contains("backup.max_age") })
         unlink("\(folder.backups)/\(name).sha256")
         await expect("unsealed", 9) { try await plan("\(folder.backups)/\(name)") }
         let unsealed = try await plan("\(folder.backups)/\(name)") { $0.override = ["unsealed"] }
-        #expect(unsealed.warnings.contains { $0.contains("no sidecar") })
+        #expect(unsealed.warnings.contains { $0.contains("checksum file is missing") })
         #expect(try await plan { $0.assumeDead = true }.warnings.contains { $0.contains("--assume-dead") })
         try await store([("assume_committed", .bool(true))])
         #expect(try await plan().warnings.contains { $0.contains("assumed to be committed") })

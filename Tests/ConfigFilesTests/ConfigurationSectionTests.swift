@@ -52,7 +52,7 @@ import Testing
     @Test func `a node that joins needs a member to ask, and founds nothing`() throws {
         let node = "node: {name: a, address: 10.0.0.1}\n"
         let wrong = errors(node + "raft: {join: true, bootstrap: true}\n")
-        #expect(wrong.contains { $0.contains("exclude each other") }, "\(wrong)")
+        #expect(wrong.contains { $0.contains("cannot be combined") }, "\(wrong)")
         #expect(wrong.contains { $0.contains("needs \"cluster.peers\"") }, "\(wrong)")
         #expect(try loaded(node + "raft: {join: true}\ncluster: {peers: [10.0.0.2]}\n").configuration.raft.join)
     }
@@ -177,7 +177,7 @@ import Testing
         #expect(try loadedWith("api: {require_tls: true}").api.requiresTLS)
         #expect(try loadedWith("api: {\(certificate)}").api.requiresTLS)
         #expect(try !loadedWith("api: {\(certificate), require_tls: false}").api.requiresTLS)
-        #expect(errorsWith("api: {\(certificate), tls_ca: /a, require_tls: false}").first?.contains("shows none") == true)
+        #expect(errorsWith("api: {\(certificate), tls_ca: /a, require_tls: false}").first?.contains("cannot present") == true)
     }
 
     @Test func `api.require_tls is reloaded, but never without the certificate it follows from`() throws {

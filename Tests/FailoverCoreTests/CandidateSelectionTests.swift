@@ -25,7 +25,7 @@ import Testing
         ("nofailover", "SE5: tagged nofailover"), ("drained", "SE5: drained"), ("silent", "SE3: has not pledged"),
         ("storage", "DE4: storage stalled"), ("paused", "SE5: replay is paused"),
         ("guard", "SE5: no guard is reported"),
-        ("system", "D60: another system identifier"), ("data", "SE5: its data were replaced and are not ready"),
+        ("system", "D60: another system identifier"), ("data", "SE5: its data was replaced and is not ready"),
         ("timeline", "AG18: timeline 9 is not in the lineage"),
     ]) func `a rejection names its rule (SE5, D69)`(flaw: String, text: String) {
         var q = question(["b": 900, "c": 900])

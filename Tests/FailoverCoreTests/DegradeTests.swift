@@ -31,7 +31,7 @@ import Testing
         for _ in 0..<8 { _ = bench.evaluate() }
         let held = bench.agent.report(bench.context, version: "1")
         #expect(held.settledGeneration != 3)
-        #expect(held.job.obstacle == "2 commits still wait for replicas that are away, until the running checkpoint has ended")
+        #expect(held.job.obstacle == "2 commits wait for unreachable replicas until the running checkpoint ends")
         bench.context.facts?.server?.commitsWaiting = 0
         _ = bench.evaluate()
         let settled = bench.agent.report(bench.context, version: "1")

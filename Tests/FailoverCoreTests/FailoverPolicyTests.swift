@@ -161,7 +161,7 @@ import Testing
         bench.wait(1)
         let decision = bench.decide()
         #expect(decision.rules == ["DE3"])
-        #expect(decision.started?.detail == "PostgreSQL on \"a\" hangs: no process of it works, and no replica hears of it")
+        #expect(decision.started?.detail == "PostgreSQL on \"a\" hangs: its processes are idle, and no replica receives WAL")
     }
 
     @Test func `a postmaster that was stopped alone is replaced after 3 s, by a server that can be promoted (DE3)`() {
@@ -174,7 +174,7 @@ import Testing
         bench.reports[name("b")]?.facts?.stoppedMilliseconds = nil
         let decision = bench.decide()
         #expect(decision.rules == ["DE3"])
-        #expect(decision.started?.detail == "the postmaster on \"a\" was stopped by a signal, and nobody new can connect")
+        #expect(decision.started?.detail == "the postmaster on \"a\" was stopped by a signal, and accepts no connections")
     }
 
     @Test func `a stalled disk ends a primary, a full one does not, and not when it stalls everywhere (D64, DE4, DE5)`() {

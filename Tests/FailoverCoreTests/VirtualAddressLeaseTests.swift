@@ -43,7 +43,7 @@ import Testing
         lease.completedRound(began: at(2000))
         lease.completedRound(began: at(1500))  // an older round that ended later proves less
         #expect(isHeld(lease.leaderClaim(isReady: true, now: at(4999))))
-        #expect(reason(lease.leaderClaim(isReady: true, now: at(5000))) == "no majority answers this leader")
+        #expect(reason(lease.leaderClaim(isReady: true, now: at(5000))) == "this Raft leader has no quorum")
     }
 
     @Test func `a leader without a complete round, or not ready, does not hold it`() {

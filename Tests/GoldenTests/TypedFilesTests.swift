@@ -50,7 +50,7 @@ import Testing
             #expect(!outcome.output.contains("document start"), "\(outcome)")
         }
         try run("state diff builtin:healthy-3 s.json", files: ["s.json": Self.mark + "{}"]) { outcome, _ in
-            #expect(outcome.errors.contains("is no state document"), "\(outcome)")
+            #expect(outcome.errors.contains("is not a state document"), "\(outcome)")
         }
     }
 

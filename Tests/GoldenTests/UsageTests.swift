@@ -26,9 +26,9 @@ import Testing
         ("status --timeout soon", "it must be a duration"),
         ("switchover --to node2 --to node3", "takes one value, and 'node2' was given as well"),
         ("status -o xml", "it must be one of table, wide, json, jsonl, yaml, name"),
-        ("status --fields a..b", "no path for --fields"),
+        ("status --fields a..b", "not a valid path for --fields"),
         ("peer list --filter reachable", "not PATH=VALUE"),
-        ("pause --wait --no-wait", "exclude each other"),
+        ("pause --wait --no-wait", "cannot be combined"),
         ("status --request-id a/b", "--request-id"),
         ("completions tcsh", "it must be one of bash, zsh, fish"),
     ])

@@ -130,7 +130,7 @@ import Testing
                     throw BastionError(.preconditionFailed, "x", checks: [FailedCheck(id: "node.is_primary")])
                 }
                 #expect(request == .takeHold(seconds: 300))
-                return .changed(ClusterReply(summary: "nobody is promoted for 300 s"))
+                return .changed(ClusterReply(summary: "failover is suppressed for 300 s"))
             })
         await gateway.update {
             $0.hold = HoldView(node: ExampleCluster.name("node1"), seconds: 300, isOrdered: true, until: "2026-02-17T02:05:00Z")

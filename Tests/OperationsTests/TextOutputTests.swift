@@ -8,7 +8,7 @@ import Testing
     @Test func `4-1 status shows the cluster on one screen`() async throws {
         #expect(
             try await text("status", on: example()) == """
-                prod · epoch 3 · leader node2 (term 7) · quorum 3/3, tolerates 1 · automatic failover on · sync quorum 1 of 2
+                prod · epoch 3 · Raft leader node2 (term 7) · quorum 3/3, tolerates 1 · automatic failover on · sync quorum 1 of 2
                 NODE   ROLE     STATE      LAG      TL  RAFT    VERSION  SEEN
                 node1  primary  running    -        5   voter   1.2.0    0s
                 node2  replica  streaming  0 B      5   leader  1.2.0    0.4s  VIP 10.0.1.100
@@ -27,7 +27,7 @@ import Testing
         }
         let lines = try await text("status", on: gateway).split(separator: "\n")
         #expect(lines[0].contains("automatic failover PAUSED until 14:00Z (maintenance)"))
-        #expect(lines[1] == "no contact with a leader for 12s")
+        #expect(lines[1] == "no contact with a Raft leader for 12s")
         #expect(lines[2] == "operation op-48231 · switchover · node1 -> node2 · phase stop")
     }
 

@@ -53,7 +53,7 @@ import Testing
 
     @Test func `explain tells the last decision about the primary, who lost, and what each rule means (PR8, D69)`() async throws {
         let answer = try await text("explain", "{\"at\":\"2026-02-17T02:01:30Z\"}", on: example(decisions))
-        #expect(answer.hasPrefix("decision 2 · 2026-02-17T02:00:01.000Z · primary.assigned · by policy\nnode1 is appointed"))
+        #expect(answer.hasPrefix("decision 2 · 2026-02-17T02:00:01.000Z · primary.assigned · by policy\nnode1 is being promoted"))
         #expect(answer.contains("operation op-7 · facts 0123456789abcdef"))
         #expect(answer.contains("node2  decision  no         SE6: 96 bytes behind"))
         #expect(answer.contains("SE4   a candidate is proven lossless"))
@@ -69,7 +69,7 @@ import Testing
                 view.nodes[2].promotable = false
                 view.nodes[2].promotableReasons = ["SE5: drained", "DE4: its disk stalls"]
             })
-        #expect(answer.contains("nothing was decided about this so far"))
+        #expect(answer.contains("no matching decision is recorded"))
         #expect(answer.contains("node3  now   no         SE5: drained; DE4: its disk stalls"))
         #expect(answer.contains("DE4   the primary's disk is stalled"))
         #expect(try await run("explain", #"{"node":"node9"}"#, on: example()).exitStatus == 10)
@@ -110,7 +110,7 @@ import Testing
             view.decisions[1].text = "node2 is appointed"
         }
         #expect(try await run("audit.verify", on: broken).exitStatus == 9)
-        #expect(try await text("audit.verify", on: broken) == "BROKEN: line 2 does not fit the one before it")
+        #expect(try await text("audit.verify", on: broken) == "BROKEN: line 2 does not match the previous line")
     }
 
     @Test func `slot drop refuses what is active or needed`() async throws {

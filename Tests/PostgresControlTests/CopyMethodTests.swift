@@ -94,7 +94,7 @@ struct CopyMethodTests {
                 plan.target = .name("before")
                 new.input.restorePlan = plan
                 try await new.perform(.initialize)
-                #expect(await new.adapter.facts().unarchivedWAL?.contains("made from a backup") == true)
+                #expect(await new.adapter.facts().unarchivedWAL?.contains("restored from a backup") == true)
                 try await new.perform(.prepareStandby(new.settings()))
                 try await new.start()
                 try await new.promote(to: 4)

@@ -112,7 +112,7 @@ def test_offline_commands_recognise_members_by_the_token_file(lab):
     node3.run("systemctl stop pgbastion && pgbastion backup --offline")
     node1.run("pgbastion wait leader")
     refusal = node3.run("pgbastion restore latest --bootstrap --dry-run", check=False)
-    expect(refusal.status != 0 and "cluster_alive" in refusal and "same secret" not in refusal, refusal)
+    expect(refusal.status != 0 and "cluster_alive" in refusal and "secrets differ" not in refusal, refusal)
     node1.type("pgbastion peer remove node3")
     node3.type("pgbastion node reset && systemctl start pgbastion")
     follow_hints(lab, nodes)

@@ -106,7 +106,7 @@ extension ScenarioTests.ThreeNodes {
             #expect(run("context list -o name").output.isEmpty)
             let added = run("\(add) --fingerprint \(fingerprint)")
             #expect(added.status == 0, "\(added)")
-            #expect(run(add).output.contains("there already"))
+            #expect(run(add).output.contains("already exists"))
             let peers = run("peers --context safe")
             #expect(peers.status == 0 && peers.output.hasPrefix("NODE"), "\(peers)")
             #expect(run("context remove safe").status == 0)

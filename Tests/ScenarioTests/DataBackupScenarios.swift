@@ -42,7 +42,7 @@ extension ScenarioTests {
                 let rows = try SimpleQuery.column("SELECT note FROM notes ORDER BY 1", on: new.adminConnection(first))
                 try hold(rows == ["1 backed up", "2 archived", "3 after the switchover"], "\(rows)")
                 let asked = ClientProgram.run("status", on: first, of: new).output
-                try hold(asked.contains("archives nothing yet"), asked)
+                try hold(asked.contains("does not archive WAL yet"), asked)
                 Report.line("a new cluster from a point in time after \(Report.seconds(ContinuousClock.now - began))")
             } catch {
                 Report.line("FAILED pgBackRest: \(error)")

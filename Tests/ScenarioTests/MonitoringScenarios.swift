@@ -38,7 +38,7 @@ extension ScenarioTests.Monitoring {
             try await monitored("alerts") { sandbox in
                 // promtool computes for half a minute on a slow processor, which it shares with other tests.
                 let tested = Shell.run("'\(sandbox.program)' alerts test < /dev/null", limit: .seconds(300))
-                try hold(tested.status == 0 && tested.output.contains("all as they should be"), tested.output + tested.errors)
+                try hold(tested.status == 0 && tested.output.contains("all passed"), tested.output + tested.errors)
                 let directory = "/tmp/pgbastion-test-\(getpid())-alerts"
                 let script = """
                     '\(sandbox.program)' alerts export --dir '\(directory)' && promtool check rules '\(directory)'/pgbastion.rules.yaml \

@@ -35,7 +35,7 @@ extension ScenarioTests {
             let (first, second) = (sandbox.layout.nodes[0], sandbox.layout.nodes[1])
             _ = Shell.run("rm '\(told)'")
             let late = ClientProgram.run("switchover node2 --at '2001-01-01 03:00' --yes", on: first, of: sandbox)
-            try hold(late.status == 64 && late.errors.contains("is over"), "\(late)")
+            try hold(late.status == 64 && late.errors.contains("is in the past"), "\(late)")
             let planned = ClientProgram.run("switchover node2 --at +4s --yes", on: first, of: sandbox)
             try hold(planned.status == 0 && planned.output.contains("pgbastion plan cancel plan-"), "\(planned)")
             let listed = ClientProgram.run("plan list", on: second, of: sandbox)

@@ -58,7 +58,7 @@ extension ScenarioTests.RecoverScenarios {
         try refused("raft recover --with '\(folder)/foreign.json'", with: "cluster_mismatch", on: second, sandbox)
         try refused("raft recover --with '\(folder)/none.json'", with: "none.json", 10, on: second, sandbox)
         _ = Shell.run("echo '{}' > '\(folder)/empty.json'")
-        try refused("raft recover --with '\(folder)/empty.json'", with: "no plan", 65, on: second, sandbox)
+        try refused("raft recover --with '\(folder)/empty.json'", with: "not a report", 65, on: second, sandbox)
         try await runningMember(archive, first, second, sandbox)
         try killed(second, sandbox)
         let unsure = ClientProgram.run("raft recover --apply", on: second, of: sandbox)

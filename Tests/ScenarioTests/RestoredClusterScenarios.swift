@@ -111,7 +111,7 @@ extension ScenarioTests.RestoreScenarios {
             let unsealed = try restore("--bootstrap --assume-dead --confirm sandbox", from: site.archive)
             try hold(unsealed.status == 9 && "\(unsealed)".contains("unsealed"), "\(unsealed)")
             let rehearsed = try restore("--bootstrap --assume-dead --override unsealed --dry-run", from: site.archive)
-            try hold(rehearsed.status == 2 && rehearsed.output.contains("no sidecar"), "\(rehearsed)")
+            try hold(rehearsed.status == 2 && rehearsed.output.contains("checksum file is missing"), "\(rehearsed)")
             let damaged = try restore("--bootstrap --assume-dead --override unsealed --dry-run", from: site.folder + "/damaged/a.tar.gz")
             try hold(damaged.status == 9, "\(damaged)")
             let empty = try restore("--bootstrap --assume-dead --override unsealed --dry-run", from: "/dev/null")
@@ -120,7 +120,7 @@ extension ScenarioTests.RestoreScenarios {
             let unpacked = Shell.run(
                 "cat '\(site.archive)' | '\(sandbox.program)' restore - --to '\(to)' --config '\(site.config)' && cd '\(to)' && sha256sum -c checksums.sha256"
             )
-            try hold(unpacked.status == 0 && unpacked.errors.contains("no sidecar"), "\(unpacked)")
+            try hold(unpacked.status == 0 && unpacked.errors.contains("checksum file is missing"), "\(unpacked)")
             let done = Shell.run(
                 "'\(sandbox.program)' restore - --bootstrap --assume-dead --override unsealed --confirm sandbox --config '\(site.config)' < '\(site.archive)'"
             )

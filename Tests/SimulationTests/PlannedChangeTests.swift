@@ -85,7 +85,7 @@ import Testing
         #expect(sim.run(atMost: seconds(20)) { last(sim)?.message.isEmpty == false })
         #expect(last(sim)?.status == .waiting)
         #expect(ends(sim, within: seconds(320)) == .refused)
-        #expect(last(sim)?.message.contains("given up after 5 min") == true && sim.primary?.name == old.name)
+        #expect(last(sim)?.message.contains("abandoned after 5 min") == true && sim.primary?.name == old.name)
         target.postgres.thaw()
         expectWhole(sim)
     }
@@ -123,7 +123,7 @@ import Testing
         #expect(last(sim)?.status == .waiting)
         for machine in lost { machine.boot() }
         #expect(ends(sim, within: seconds(60)) == .refused)
-        #expect(last(sim)?.message.contains("nobody could begin it") == true)
+        #expect(last(sim)?.message.contains("could not be started") == true)
         expectWhole(sim)
     }
 

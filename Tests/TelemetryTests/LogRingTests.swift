@@ -20,7 +20,7 @@ struct LogRingTests {
 
     @Test func `lines keep their event, request id and fields; the node is the one that wrote them`() throws {
         control.write(
-            .warn, "promote node2: it is appointed primary",
+            .warn, "promote node2: it is chosen as the primary",
             ["event": "failover.target_selected", "request_id": "abc123", "node": "node2", "token": "42"])
         let record = try #require(ring.records(LogQuery()).first)
         #expect(record.node.rawValue == "node1")

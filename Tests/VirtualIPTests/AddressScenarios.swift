@@ -83,7 +83,7 @@ import Testing
 
             let second = (first + 2) % 3
             let said = try hosts.pgbastion(first, "raft transfer node\(second + 1) --yes")
-            #expect(said.contains("node\(second + 1) leads"), "\(said)")
+            #expect(said.contains("node\(second + 1) is the Raft leader"), "\(said)")
             try isOwned(hosts, by: second)
             try clientReaches(hosts, second)
 

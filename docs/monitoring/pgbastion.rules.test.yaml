@@ -99,7 +99,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Cluster main has no Raft leader"
-              description: "Nothing is decided: no failover, no change. Fewer than half of the voters reach each other. See `pgbastion doctor network`."
+              description: "Quorum is lost, so failover and cluster changes are impossible. See `pgbastion doctor network`."
 
   - name: "PGBastionNoLeader 2: quiet"
     interval: 1m
@@ -186,8 +186,8 @@ tests:
               cluster: main
               severity: critical
             exp_annotations:
-              summary: "Two nodes of cluster main say that they are primary"
-              description: "Each says it under a lease, which must not happen. See `pgbastion status` on both."
+              summary: "Two nodes of cluster main report the primary role"
+              description: "Both hold a lease, which must never happen. See `pgbastion status` on both."
 
   - name: "PGBastionTwoPrimaries 2: quiet"
     interval: 1m
@@ -217,7 +217,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Cluster main cannot lose another voter"
-              description: "One more loss stops every decision. See `pgbastion peer list` for the voter that is gone."
+              description: "Fault tolerance is 0: one more failure loses quorum. `pgbastion peer list` shows the unreachable voter."
 
   - name: "PGBastionQuorumDegraded 2: quiet"
     interval: 1m
@@ -274,8 +274,8 @@ tests:
               cluster: main
               severity: warning
             exp_annotations:
-              summary: "The leader of cluster main changes again and again"
-              description: "Look at the network between the voters and at the latency of their disks."
+              summary: "The Raft leader of cluster main changes frequently"
+              description: "Check the network between the voters, and their disk latency."
 
   - name: "PGBastionLeaderFlapping 2: quiet"
     interval: 1m
@@ -327,7 +327,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "A failover has begun in cluster main"
-              description: "`pgbastion history` and `pgbastion explain` say why, and who was not chosen."
+              description: "`pgbastion history` and `pgbastion explain` show the cause and the rejected candidates."
 
   - name: "PGBastionFailover 2: quiet"
     interval: 1m
@@ -421,8 +421,8 @@ tests:
               cluster: main
               severity: warning
             exp_annotations:
-              summary: "A directive of cluster main has been open for more than an hour"
-              description: "A clone of a big database may take so long; `pgbastion directives` and `/cluster/progress` show whether it moves."
+              summary: "A directive of cluster main has been pending for more than an hour"
+              description: "Cloning a large database can take this long; `pgbastion directives` and `/cluster/progress` show its progress."
 
   - name: "PGBastionDirectiveStuck 2: quiet"
     interval: 1m
@@ -448,7 +448,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "A runbook has held the lock of cluster main for more than an hour"
-              description: "See which one runs, and release the lock when nobody works on it."
+              description: "See `pgbastion runbook status`. If the run is abandoned, release the lock with `pgbastion runbook unlock RUN`."
 
   - name: "PGBastionRunbookLockOld 2: quiet"
     interval: 1m
@@ -699,8 +699,8 @@ tests:
               instance: n1
               severity: warning
             exp_annotations:
-              summary: "The primary on n1 hardly keeps its lease"
-              description: "Renewals are late: look at the load of the machine and at the network to the leader. When the lease ends, the server stops."
+              summary: "The primary on n1 is close to losing its lease"
+              description: "Renewals are late: check the machine's load and the network to the Raft leader. If the lease expires, the server stops."
 
   - name: "PGBastionLeaseLow 2: quiet"
     interval: 15s
@@ -732,7 +732,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "The API of cluster main is slow: the 99th percentile is over 1 s"
-              description: "Requests that wait for a change (`?wait=`) count as well. Otherwise look at the load of the machines."
+              description: "Requests that wait for a change (`?wait=`) count as well. Otherwise check the load of the machines."
 
   - name: "PGBastionApiSlow 2: quiet"
     interval: 1m
@@ -765,8 +765,8 @@ tests:
               cluster: main
               severity: warning
             exp_annotations:
-              summary: "Cluster main needs more than half a second to agree on a change"
-              description: "Usually a slow disk below the Raft directory, or a slow network."
+              summary: "Cluster main takes more than 0.5 s to commit a Raft entry"
+              description: "Usually a slow disk for the Raft directory, or a slow network."
 
   - name: "PGBastionRaftSlow 2: quiet"
     interval: 1m
@@ -823,7 +823,7 @@ tests:
               cluster: main
               severity: critical
             exp_annotations:
-              summary: "Two nodes of cluster main have the virtual address"
+              summary: "Two nodes of cluster main have the virtual IP"
               description: "See `pgbastion vip status` and `ip addr` on both."
 
   - name: "PGBastionVIPTwice 2: quiet"
@@ -853,7 +853,7 @@ tests:
               cluster: main
               severity: critical
             exp_annotations:
-              summary: "No node of cluster main has the virtual address"
+              summary: "No node of cluster main has the virtual IP"
               description: "`pgbastion vip status` says why not."
 
   - name: "PGBastionVIPLost 2: quiet"
@@ -883,7 +883,7 @@ tests:
               instance: n1
               severity: warning
             exp_annotations:
-              summary: "Certificate api of n1 ends within 14 days"
+              summary: "Certificate api of n1 expires within 14 days"
               description: "Replace the file and run `pgbastion config reload`."
 
   - name: "PGBastionCertificateExpiry 2: quiet"
@@ -912,7 +912,7 @@ tests:
               severity: info
             exp_annotations:
               summary: "The nodes of cluster main have run different versions for two hours"
-              description: "Finish the upgrade, or go back on the nodes that have it."
+              description: "Finish the upgrade, or roll back the upgraded nodes."
 
   - name: "PGBastionVersionSkew 2: quiet"
     interval: 1m
@@ -1078,7 +1078,7 @@ tests:
               series: default
               severity: info
             exp_annotations:
-              summary: "No backup of cluster main has been restored for a test in 100 days"
+              summary: "No backup of cluster main has passed a restore drill in 100 days"
               description: "Run `pgbastion backup drill`."
 
   - name: "PGBastionBackupDrillOverdue 2: quiet"

@@ -35,7 +35,7 @@ groups:
           severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no Raft leader"
-          description: "Nothing is decided: no failover, no change. Fewer than half of the voters reach each other. See `pgbastion doctor network`."
+          description: "Quorum is lost, so failover and cluster changes are impossible. See `pgbastion doctor network`."
 
       - alert: PGBastionNoPrimary
         expr: max by (cluster) (pgbastion_postgres_is_primary) == 0
@@ -61,8 +61,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Two nodes of cluster {{ $labels.cluster }} say that they are primary"
-          description: "Each says it under a lease, which must not happen. See `pgbastion status` on both."
+          summary: "Two nodes of cluster {{ $labels.cluster }} report the primary role"
+          description: "Both hold a lease, which must never happen. See `pgbastion status` on both."
 
       - alert: PGBastionQuorumDegraded
         expr: min by (cluster) (pgbastion_raft_failures_tolerated) == 0 and max by (cluster) (pgbastion_raft_peers_configured) > 2
@@ -71,7 +71,7 @@ groups:
           severity: warning
         annotations:
           summary: "Cluster {{ $labels.cluster }} cannot lose another voter"
-          description: "One more loss stops every decision. See `pgbastion peer list` for the voter that is gone."
+          description: "Fault tolerance is 0: one more failure loses quorum. `pgbastion peer list` shows the unreachable voter."
 
       - alert: PGBastionVoterUnreachable
         expr: max by (cluster) (pgbastion_raft_peers_configured - pgbastion_raft_peers_count) > 0
@@ -88,8 +88,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The leader of cluster {{ $labels.cluster }} changes again and again"
-          description: "Look at the network between the voters and at the latency of their disks."
+          summary: "The Raft leader of cluster {{ $labels.cluster }} changes frequently"
+          description: "Check the network between the voters, and their disk latency."
 
       - alert: PGBastionStateDigestMismatch
         expr: max by (cluster) (pgbastion_state_digest_mismatch) == 1
@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: "A failover has begun in cluster {{ $labels.cluster }}"
-          description: "`pgbastion history` and `pgbastion explain` say why, and who was not chosen."
+          description: "`pgbastion history` and `pgbastion explain` show the cause and the rejected candidates."
 
       - alert: PGBastionChangeFailed
         expr: 'max by (cluster, type) (increase(pgbastion_failover_total{result=~"failed|timeout"}[15m])) > 0'
@@ -135,8 +135,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A directive of cluster {{ $labels.cluster }} has been open for more than an hour"
-          description: "A clone of a big database may take so long; `pgbastion directives` and `/cluster/progress` show whether it moves."
+          summary: "A directive of cluster {{ $labels.cluster }} has been pending for more than an hour"
+          description: "Cloning a large database can take this long; `pgbastion directives` and `/cluster/progress` show its progress."
 
       - alert: PGBastionRunbookLockOld
         expr: max by (cluster) (pgbastion_runbook_lock_age_seconds) > 3600
@@ -145,7 +145,7 @@ groups:
           severity: warning
         annotations:
           summary: "A runbook has held the lock of cluster {{ $labels.cluster }} for more than an hour"
-          description: "See which one runs, and release the lock when nobody works on it."
+          description: "See `pgbastion runbook status`. If the run is abandoned, release the lock with `pgbastion runbook unlock RUN`."
 
       - alert: PGBastionRewindFailed
         expr: 'increase(pgbastion_pg_rewind_total{result="error"}[1h]) > 0'
@@ -229,8 +229,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The primary on {{ $labels.instance }} hardly keeps its lease"
-          description: "Renewals are late: look at the load of the machine and at the network to the leader. When the lease ends, the server stops."
+          summary: "The primary on {{ $labels.instance }} is close to losing its lease"
+          description: "Renewals are late: check the machine's load and the network to the Raft leader. If the lease expires, the server stops."
 
       - alert: PGBastionApiSlow
         expr: 'histogram_quantile(0.99, sum by (cluster, le) (rate(pgbastion_api_request_duration_seconds_bucket{path!~".*/events"}[5m]))) > 1'
@@ -239,7 +239,7 @@ groups:
           severity: warning
         annotations:
           summary: "The API of cluster {{ $labels.cluster }} is slow: the 99th percentile is over 1 s"
-          description: "Requests that wait for a change (`?wait=`) count as well. Otherwise look at the load of the machines."
+          description: "Requests that wait for a change (`?wait=`) count as well. Otherwise check the load of the machines."
 
       - alert: PGBastionRaftSlow
         expr: histogram_quantile(0.99, sum by (cluster, le) (rate(pgbastion_raft_apply_latency_seconds_bucket[5m]))) > 0.5
@@ -247,8 +247,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.cluster }} needs more than half a second to agree on a change"
-          description: "Usually a slow disk below the Raft directory, or a slow network."
+          summary: "Cluster {{ $labels.cluster }} takes more than 0.5 s to commit a Raft entry"
+          description: "Usually a slow disk for the Raft directory, or a slow network."
 
       - alert: PGBastionProxyErrors
         expr: sum by (cluster, port_type, reason) (rate(pgbastion_proxy_routing_errors_total[5m])) > 0.1
@@ -265,7 +265,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Two nodes of cluster {{ $labels.cluster }} have the virtual address"
+          summary: "Two nodes of cluster {{ $labels.cluster }} have the virtual IP"
           description: "See `pgbastion vip status` and `ip addr` on both."
 
       - alert: PGBastionVIPLost
@@ -274,7 +274,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "No node of cluster {{ $labels.cluster }} has the virtual address"
+          summary: "No node of cluster {{ $labels.cluster }} has the virtual IP"
           description: "`pgbastion vip status` says why not."
 
   - name: pgbastion-upkeep
@@ -285,7 +285,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Certificate {{ $labels.certificate }} of {{ $labels.instance }} ends within 14 days"
+          summary: "Certificate {{ $labels.certificate }} of {{ $labels.instance }} expires within 14 days"
           description: "Replace the file and run `pgbastion config reload`."
 
       - alert: PGBastionVersionSkew
@@ -295,7 +295,7 @@ groups:
           severity: info
         annotations:
           summary: "The nodes of cluster {{ $labels.cluster }} have run different versions for two hours"
-          description: "Finish the upgrade, or go back on the nodes that have it."
+          description: "Finish the upgrade, or roll back the upgraded nodes."
 
       - alert: PGBastionBackupStale
         expr: time() - topk by (cluster) (1, max by (cluster, series) (pgbastion_backup_last_success_timestamp_seconds)) > 93600
@@ -348,5 +348,5 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "No backup of cluster {{ $labels.cluster }} has been restored for a test in 100 days"
+          summary: "No backup of cluster {{ $labels.cluster }} has passed a restore drill in 100 days"
           description: "Run `pgbastion backup drill`."

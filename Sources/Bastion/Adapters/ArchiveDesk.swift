@@ -112,15 +112,15 @@ final class ArchiveDesk: Sendable {
         if let found { return found }
         throw marking.withLock { $0 }.map(Self.withoutLeader)
             ?? BastionError(
-                .timeout, "this node did not apply the mark in time", detail: "waited \(Self.markLimit.inSeconds) s",
-                hint: "`pgbastion raft status`, or take what this node has with --stale")
+                .timeout, "this node did not apply the barrier entry in time", detail: "waited \(Self.markLimit.inSeconds) s",
+                hint: "`pgbastion raft status`, or back up this node's local state with --stale")
     }
 
     private static func withoutLeader(_ error: BastionError) -> BastionError {
         guard error.code.exitStatus == 5 else { return error }
         return BastionError(
             .noLeader, "the state cannot be confirmed by a quorum", detail: error.message,
-            hint: "wait with `pgbastion wait leader`, or take what this node has with --stale")
+            hint: "wait with `pgbastion wait leader`, or back up this node's local state with --stale")
     }
 
     private func giveUp(_ id: String) { waiting.withLock { $0.removeValue(forKey: id) }?.resume(returning: nil) }

@@ -53,7 +53,7 @@ package struct DaemonGateway: ClusterGateway {
         if case .snapshot = request { return try await local(request, metadata) }
         if request.isNewerThanFirstVersion, let refusal = await driver.look({ $0.versionRefusal(of: request) }) { throw refusal }
         // Limit: a change of leader is waited for; nothing was carried out when these errors come.
-        var last = BastionError(.noLeader, "the cluster has no leader now", hint: "wait with `pgbastion wait leader`")
+        var last = BastionError(.noLeader, "the cluster has no Raft leader now", hint: "wait with `pgbastion wait leader`")
         for _ in 0..<40 {
             do throws(BastionError) { return try await submitOnce(request, metadata, forward) } catch {
                 guard forward, error.code == .notLeader || error.code == .noLeader || error.code == .busy else { throw error }
@@ -71,12 +71,12 @@ package struct DaemonGateway: ClusterGateway {
         if driver.isLeading { return try await local(request, metadata) }
         let leader = await driver.look { node in node.leaderMember }
         guard let leader else {
-            throw BastionError(.noLeader, "the cluster has no leader now", hint: "wait with `pgbastion wait leader`")
+            throw BastionError(.noLeader, "the cluster has no Raft leader now", hint: "wait with `pgbastion wait leader`")
         }
         if leader.isSelf || (metadata.rehearses && !forward) { return try await local(request, metadata) }
         guard forward else {
             throw BastionError(
-                .notLeader, "this node is not the leader", hint: leader.name.map { "ask \"\($0)\", the leader" })
+                .notLeader, "this node is not the Raft leader", hint: leader.name.map { "ask \"\($0)\", the Raft leader" })
         }
         let question = PeerCoding.encode(metadata.rehearses ? PeerQuestion.rehearse(request, metadata) : .change(request, metadata))
         let bytes = try await transport.request(to: leader.member, payload: question, timeout: .seconds(35))
@@ -85,7 +85,7 @@ package struct DaemonGateway: ClusterGateway {
         // During a rolling upgrade: the leader cannot read the question, so this node says what it knows.
         case .refused(let error) where metadata.rehearses && error.code == .invalidData: return try await local(request, metadata)
         case .refused(let error): throw error
-        case .secrets, .asked, .serverAccess, .credentials: throw BastionError(.internal, "the leader gave the wrong answer")
+        case .secrets, .asked, .serverAccess, .credentials: throw BastionError(.internal, "the Raft leader sent an unexpected response")
         }
     }
 
@@ -145,7 +145,7 @@ package struct DaemonGateway: ClusterGateway {
         guard let reason = hello.incompatibility(requiring: level) else { return }
         throw BastionError(
             .preconditionFailed, "refused: \(reason)", detail: "check peer.version: \(reason). Nothing was changed",
-            hint: "install a version there that the cluster can talk to: `pgbastion version --cluster`",
+            hint: "install a compatible version there; see `pgbastion version --cluster`",
             checks: [FailedCheck(id: "peer.version", actual: hello.version)])
     }
 

@@ -202,7 +202,7 @@ package final class GuardLink: @unchecked Sendable {
             }
             self.status = nil
             self.submit(.guardLost)
-            self.onEvent(NodeEvent(.error, "guard.lost", "the guard ended; its server is being swept"))
+            self.onEvent(NodeEvent(.error, "guard.lost", "the guard exited; its PostgreSQL processes are being killed"))
             self.sweepThenConnect { GuardTakeover.endServer(dataDirectory: $0.dataDirectory) }
         }
     }
@@ -213,7 +213,7 @@ package final class GuardLink: @unchecked Sendable {
             let isGone = sweep(arguments)
             self.queue.async {
                 if !isGone {
-                    self.onEvent(NodeEvent(.error, "guard.sweep_failed", "processes of the server could not be ended"))
+                    self.onEvent(NodeEvent(.error, "guard.sweep_failed", "could not kill the PostgreSQL processes"))
                     return self.retryLater()
                 }
                 self.connect()
@@ -269,7 +269,7 @@ package final class GuardLink: @unchecked Sendable {
     }
 
     private func killGuardAndServer(client: GuardClient, hasSentSIGQUIT: Bool) {
-        onEvent(NodeEvent(.error, "guard.frozen", "the guard does not answer and the lease ends; it is killed with its server"))
+        onEvent(NodeEvent(.error, "guard.frozen", "killing the unresponsive guard and its server before the lease expires"))
         self.client = nil
         self.status = nil
         submit(.guardLost)
@@ -277,7 +277,7 @@ package final class GuardLink: @unchecked Sendable {
             let isGone = hasSentSIGQUIT ? client.takeOver(patience: .zero) : client.takeOver()
             self.queue.async {
                 if !isGone {
-                    self.onEvent(NodeEvent(.error, "guard.sweep_failed", "processes of the server could not be ended"))
+                    self.onEvent(NodeEvent(.error, "guard.sweep_failed", "could not kill the PostgreSQL processes"))
                 }
                 self.connect()
             }

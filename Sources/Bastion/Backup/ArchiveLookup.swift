@@ -58,7 +58,7 @@ struct ArchiveLookup: Sendable {
                 let checked = try await copy.verify(level: .full, identityFile: identityFile)
                 if let failure = checked.report.failure { throw failure }
                 guard let manifest = checked.report.manifest, let sha256 = checked.report.sha256 else {
-                    throw BastionError(.integrity, "the archive could not be verified")
+                    throw BastionError(.integrity, "the backup could not be verified")
                 }
                 return VerifiedArchive(
                     file: checked.file, manifest: manifest, sha256: sha256, isSealed: checked.report.outcome != .unsealed,
@@ -130,7 +130,7 @@ struct ArchiveLookup: Sendable {
         } else if clusters.count > 1 {
             throw BastionError(
                 .usage, "there are backups of several clusters: \(clusters.joined(separator: ", "))",
-                hint: "name the archive by its id: `pgbastion backup list -o json`")
+                hint: "specify the backup by its id: `pgbastion backup list -o json`")
         }
         while word == "latest-verified", let copy = matches.first {
             if try await copy.verify(level: .full, identityFile: identityFile).report.outcome == .passed { break }

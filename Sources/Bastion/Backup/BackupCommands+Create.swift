@@ -106,7 +106,7 @@ struct BackupRun {
         let isClaimed = try await connection.retrying(also: [.unavailable]) { () async throws(BastionError) in
             try await client.claim(claim, requestID: id)
         }
-        return isClaimed ? nil : "series \(series) has its backup of this window"
+        return isClaimed ? nil : "series \(series) already has a backup for this period"
     }
 
     // MARK: the protocol
@@ -129,7 +129,7 @@ struct BackupRun {
         }
         var output = output(created)
         var incomplete = [created.incomplete].compactMap { $0?.detail ?? $0?.message }
-        if input.note != nil, input.keep != true { warn("--note says why a backup is kept: without --keep it is not stored") }
+        if input.note != nil, input.keep != true { warn("--note is ignored without --keep") }
         do throws(BastionError) { try await pin(created, in: main) } catch { incomplete.append(error.oneLine) }
         for target in targets.copies {
             do throws(BastionError) {
@@ -148,7 +148,7 @@ struct BackupRun {
                     let pruned = try await store.prune(policy, clusterID: created.manifest.cluster.id, series: series, dryRun: false)
                     output.pruned += store.location == main.location ? pruned.deleted : pruned.deleted.map { store.address(of: $0) }
                     pruned.plan.warnings.forEach { warn($0) }
-                    pruned.quarantined.forEach { warn("\($0) does not pass verification and was put aside") }
+                    pruned.quarantined.forEach { warn("\($0) failed verification and was quarantined") }
                     if let failure = pruned.incomplete { throw failure }
                 } catch {
                     incomplete.append(error.oneLine)
@@ -168,7 +168,7 @@ struct BackupRun {
         output.durationSeconds = elapsed
         guard incomplete.isEmpty else {
             throw BastionError(
-                .incomplete, "backup \(created.manifest.id) was stored, but not everything that follows was done",
+                .incomplete, "backup \(created.manifest.id) was stored, but a later step failed",
                 detail: incomplete.joined(separator: "; "), hint: "`pgbastion backup list --all`, then `pgbastion backup prune --dry-run`")
         }
         return output
@@ -290,7 +290,7 @@ struct BackupRun {
                 try await client.record(line, requestID: id)
             }
         } catch {
-            let text = "the catalogue of the cluster does not have this backup: \(error.message)"
+            let text = "could not record the backup in the cluster: \(error.message)"
             if mode == "linearizable" { failures.append(text) } else { warn(text) }
         }
         commands.passed(.recorded)
@@ -303,7 +303,7 @@ struct BackupRun {
             do throws(BastionError) {
                 try await connection.client().record(catalogueLine(exitStatus: exitStatus), requestID: .random("backup-"))
             } catch {
-                log.append("the catalogue does not have this run: \(error.message)")
+                log.append("could not record the run in the cluster: \(error.message)")
             }
         }
         if let path = configuration.backup.textfile {
@@ -325,7 +325,7 @@ struct BackupRun {
             try await BackupPing(url: url).send(kind, Array(tail.utf8.suffix(10_000)))
         } catch {
             // The address may hold a secret and is not named.
-            warn("the monitoring of backups could not be told: \(error.message)")
+            warn("could not ping the backup monitor: \(error.message)")
         }
     }
 }

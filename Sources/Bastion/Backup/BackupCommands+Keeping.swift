@@ -50,7 +50,7 @@ extension OfflineCommands {
         output.archives += rows.values.sorted { $0.name < $1.name }
         guard failures.isEmpty else {
             throw BastionError(
-                .incomplete, "could not remove every archive that is to go", detail: failures.joined(separator: "; "),
+                .incomplete, "could not delete all expired backups", detail: failures.joined(separator: "; "),
                 hint: "see `pgbastion backup prune --dry-run`")
         }
     }

@@ -27,7 +27,7 @@ extension OfflineCommands {
         case BackupOperations.keep.name: return try OperationResult(try await pin(input, true, dryRun: dryRun))
         case BackupOperations.unkeep.name: return try OperationResult(try await pin(input, false, dryRun: dryRun))
         case BackupOperations.diff.name: return try OperationResult(try await diff(input))
-        default: throw BastionError(.internal, "\"\(operation)\" is no operation on backups")
+        default: throw BastionError(.internal, "\"\(operation)\" is not a backup operation")
         }
     }
 

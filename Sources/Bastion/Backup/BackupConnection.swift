@@ -40,7 +40,7 @@ struct BackupConnection: Sendable {
             else {
                 throw BastionError(
                     .noLeader, "no backup was made: the cluster has no Raft leader", detail: "waited \(DurationValue(leaderWait))",
-                    hint: "see `pgbastion status`; `pgbastion backup --stale` stores what this node has")
+                    hint: "see `pgbastion status`; `pgbastion backup --stale` backs up this node's local state")
             }
             return leader
         }

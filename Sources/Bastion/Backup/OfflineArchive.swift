@@ -21,7 +21,7 @@ enum OfflineArchive {
             warnings.append(
                 assumesCommitted
                     ? "\(left) entries that are not known to be committed are in the archive"
-                    : "\(left) entries behind index \(point.index) are not known to be committed and not in the archive")
+                    : "\(left) entries after index \(point.index) are not known to be committed and not in the archive")
         }
         let source = ArchiveSource(
             state: point.state, index: point.index.rawValue, term: point.term.rawValue, configIndex: point.membershipIndex.rawValue,

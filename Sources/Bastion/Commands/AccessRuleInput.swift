@@ -9,7 +9,7 @@ package enum AccessRuleInput {
         for (option, field) in [("file", "rules"), ("ident_file", "ident")] {
             guard let path = input[option]?.string else { continue }
             guard input[field] == nil else {
-                throw BastionError(.usage, "--\(option.replacing("_", with: "-")) and --\(field) exclude each other.")
+                throw BastionError(.usage, "--\(option.replacing("_", with: "-")) and --\(field) cannot be combined.")
             }
             result.removeMember(option)
             result.setMember(field, .string(try text(of: path)))

@@ -28,7 +28,7 @@ package enum ClientConnection {
             keyFile: options.keyFile, isInsecure: !options.verifiesCertificate)
         if needsToken(endpoints) { settings.token = try token(options, configuration) }
         if settings.token != nil, !options.verifiesCertificate, endpoints.contains(where: { $0.description.hasPrefix("https://") }) {
-            options.warn("with --insecure the token goes to whoever answers; `pgbastion context add` keeps the server's authority")
+            options.warn("--insecure sends the API token to an unverified server; `pgbastion context add` stores the server's CA")
         }
         settings.trace = options.trace
         if options.addresses.isEmpty { settings.otherDaemon = { SandboxEntry.hint(besides: options.configurationPath) } }

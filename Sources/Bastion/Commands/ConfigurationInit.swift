@@ -21,14 +21,14 @@ package struct ConfigurationInit: Sendable {
     private var replaces: Bool { input.force == true }
 
     package func run() async throws(BastionError) -> OperationResult {
-        guard !(bootstraps && input.join != nil) else { throw BastionError(.usage, "--bootstrap and --join exclude each other") }
+        guard !(bootstraps && input.join != nil) else { throw BastionError(.usage, "--bootstrap and --join cannot be combined") }
         let given = try input.tokenFile.map { path throws(BastionError) in try ConfigurationInit.token(in: path) }
         let old = TextFiles.read(file)
         let exists = access(file, F_OK) == 0
         guard !exists || replaces else {
             throw BastionError(
                 .preconditionFailed, "the file \"\(file)\" exists", detail: "Nothing was written.",
-                hint: "look at it with `pgbastion config show`, or replace it with --force")
+                hint: "see `pgbastion config show`, or replace it with --force")
         }
         let found = DebianLayout.newest()
         let site = try await archivedSite()
@@ -97,7 +97,7 @@ package struct ConfigurationInit: Sendable {
                 "no PostgreSQL was found below \(DebianLayout.programs): this node becomes a witness unless you give it one with --set")
         }
         let version = programs == found?.binDirectory ? found.map { " \($0.version)" } ?? "" : ""
-        let rest = data != found?.dataDirectory ? "" : found?.hasData == true ? ", which holds data already" : ", still to be made"
+        let rest = data != found?.dataDirectory ? "" : found?.hasData == true ? ", which already has data" : ", to be created"
         log("PostgreSQL\(version): programs in \(programs), data in \(data)\(rest)")
     }
 

@@ -34,7 +34,7 @@ package struct ContextFile: Sendable, Equatable {
 
     package func save(_ path: String?) throws(BastionError) {
         guard let path else {
-            throw BastionError(.usage, "there is no place for contexts: neither XDG_CONFIG_HOME nor HOME is set")
+            throw BastionError(.usage, "cannot locate the contexts file: neither XDG_CONFIG_HOME nor HOME is set")
         }
         try ContextFile.write(text, to: path)
     }
@@ -46,7 +46,7 @@ package struct ContextFile: Sendable, Equatable {
             try FileManager.default.createDirectory(
                 atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         } catch {
-            throw BastionError(.io, "could not make the folder \"\(folder)\"", detail: "\(error)")
+            throw BastionError(.io, "could not create the directory \"\(folder)\"", detail: "\(error)")
         }
         try TextFiles.write(text, to: path)
     }
@@ -67,7 +67,7 @@ extension ContextFile {
         for node in root["contexts"]?.elements ?? [] {
             let entry = try Self.entry(node, path)
             guard self.entry(entry.name) == nil else {
-                throw Self.wrong("context \"\(entry.name)\" is there twice", node, path)
+                throw Self.wrong("context \"\(entry.name)\" is defined twice", node, path)
             }
             entries.append(entry)
         }

@@ -59,7 +59,7 @@ package enum ContextTrust {
             forget(file)
             throw BastionError(
                 .preconditionFailed, "the certificate of \(endpoint) cannot be used", detail: reason,
-                hint: "name an address that the certificate is for")
+                hint: "use an address that the certificate covers")
         }
     }
 
@@ -71,7 +71,7 @@ package enum ContextTrust {
     package static func fingerprint(_ text: String) throws(BastionError) -> String {
         if let fingerprint = ServerTrust.fingerprint(typed: text) { return fingerprint }
         throw BastionError(
-            .usage, "\"\(text.prefix(100))\" is no SHA-256 fingerprint", hint: "`pgbastion doctor security` on a member tells it")
+            .usage, "\"\(text.prefix(100))\" is not a SHA-256 fingerprint", hint: "`pgbastion doctor security` on a member shows it")
     }
 
     private static func secure(_ addresses: [String]) throws(BastionError) -> [Endpoint] {

@@ -39,7 +39,7 @@ package enum MonitoringEntry {
         }
         var template: [CChar] = Array("/tmp/pgbastion-alerts-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw BastionError(.io, "could not make a directory in \"/tmp\"", detail: String(cString: strerror(errno)))
+            throw BastionError(.io, "could not create a directory in \"/tmp\"", detail: String(cString: strerror(errno)))
         }
         let directory: String = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         defer { TreeDeleter.deleteTemporary(directory: directory) }

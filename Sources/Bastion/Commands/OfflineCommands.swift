@@ -59,7 +59,7 @@ package struct OfflineCommands: Sendable {
             let task = ConfigurationInit(
                 try JSONText.decode(ConfigInitInput.self, from: input), configurationPath: configurationPath, log: note)
             return Work { () throws(BastionError) in
-                throw BastionError(.usage, "config init cannot be rehearsed")
+                throw BastionError(.usage, "config init has no dry run")
             } run: { () throws(BastionError) in
                 try await task.run()
             }

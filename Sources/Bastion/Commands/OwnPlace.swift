@@ -37,7 +37,7 @@ enum OwnPlace {
             var buffer = [CChar](repeating: 0, count: 128)
             guard pgb_address_towards(member, &buffer, buffer.count) == 0 else {
                 throw BastionError(
-                    .unavailable, "there is no way from here to \"\(member)\"", detail: String(cString: strerror(errno)),
+                    .unavailable, "there is no route to \"\(member)\"", detail: String(cString: strerror(errno)),
                     hint: "give the address of this node with --address")
             }
             return text(buffer)
@@ -64,7 +64,7 @@ enum OwnPlace {
             throw BastionError(
                 .usage,
                 addresses.isEmpty
-                    ? "this machine has no address in a network: give one with --address"
+                    ? "this machine has no network address: specify one with --address"
                     : "this machine has several addresses: choose with --address, at which the other nodes reach it",
                 detail: addresses.isEmpty ? nil : addresses.joined(separator: ", "))
         }

@@ -30,12 +30,12 @@ struct SharedConfiguration {
             hello = try await BootstrapCheck(configuration: configuration).hello(host: peer.host.text, port: peer.port.number)
         } catch {
             throw BastionError(
-                .unavailable, "the member at \(peer) could not be asked", detail: error.message,
+                .unavailable, "the member at \(peer) could not be queried", detail: error.message,
                 hint: "check that it runs and that its Raft port can be reached; where peers use TLS, give the URL of its API")
         }
         guard !hello.isForStrangers || configuration.memberKeys == nil else {
             throw BastionError(
-                .forbidden, "the member at \(peer) does not have the same token",
+                .forbidden, "the member at \(peer) has a different API token",
                 hint: "copy its api-token to this machine, and name the copy; after `pgbastion secrets rotate`, only a new token is valid")
         }
         guard hello.isForStrangers || hello.clusterID != nil else {

@@ -21,8 +21,8 @@ enum FoundingCheck {
         let supported = ReleaseTable.own.postgres
         guard version < supported.oldest else { return nil }
         return BastionError(
-            .invalidConfiguration, "no new cluster is made with PostgreSQL \(version)",
-            detail: "its faults have not been corrected since November 2025. A cluster that runs with it goes on",
+            .invalidConfiguration, "cannot create a cluster with PostgreSQL \(version)",
+            detail: "it reached end of life in November 2025. Existing clusters keep running",
             hint: "install PostgreSQL \(supported.oldest) to \(supported.newest), and name its programs in postgresql.bin_dir")
     }
 }

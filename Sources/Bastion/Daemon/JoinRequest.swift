@@ -39,8 +39,8 @@ package struct JoinRequest: Sendable {
             let outcome = await ask(request, metadata, transport)
             let told: String
             switch outcome {
-            case .success(let reply): told = "this node is taken in: \(reply.summary)"
-            case .failure(let error): told = "this node is not taken in yet: \(error.message)"
+            case .success(let reply): told = "this node has joined: \(reply.summary)"
+            case .failure(let error): told = "this node has not joined yet: \(error.message)"
             }
             if told != last {
                 last = told
@@ -66,7 +66,7 @@ package struct JoinRequest: Sendable {
             guard asked.insert(place).inserted else { continue }
             do throws(BastionError) {
                 let answer = try await put(.change(request, metadata), to: place, transport)
-                guard case .reply(let reply) = answer else { throw BastionError(.internal, "a member gave the wrong answer") }
+                guard case .reply(let reply) = answer else { throw BastionError(.internal, "a member sent an unexpected response") }
                 return .success(reply)
             } catch {
                 last = error

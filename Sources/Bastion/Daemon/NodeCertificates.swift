@@ -109,7 +109,7 @@ package final class NodeCertificates: Sendable {
 
     private func makeFolder() throws(BastionError) {
         guard (mkdir(files.folder, 0o700) == 0 || errno == EEXIST) && chmod(files.folder, 0o700) == 0 else {
-            throw BastionError(.io, "could not make the directory \"\(files.folder)\"", detail: String(cString: strerror(errno)))
+            throw BastionError(.io, "could not create the directory \"\(files.folder)\"", detail: String(cString: strerror(errno)))
         }
     }
 

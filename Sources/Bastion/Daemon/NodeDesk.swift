@@ -51,7 +51,7 @@ package final class NodeDesk: Sendable {
         case .takeHold(let seconds): return .changed(try await services.takeHold(seconds, metadata))
         case .restartDaemon(let seconds):
             services.restart(seconds)
-            return .done("the daemon ends and is started again by its supervisor")
+            return .done("the daemon exits, and its supervisor restarts it")
         case .incarnation: return .text(services.incarnation)
         case .announceAddress: return .done(try await services.announceAddress())
         case .storeBackup(let options): return .text(try await services.storeBackup(options))

@@ -75,7 +75,7 @@ struct NodeInspector: Sendable {
             if let mark = await driver.look({ $0.mark(at: index) }) { return mark }
             do { try await Task.sleep(for: .milliseconds(50)) } catch { break }
         }
-        throw BastionError(.notFound, "no digest at index \(index) is known here", hint: "the last 16 marks are kept")
+        throw BastionError(.notFound, "no digest at index \(index) is known here", hint: "only the last 16 digests are kept")
     }
 
     /// The state is copied on the core's queue and digested beside it.

@@ -24,7 +24,7 @@ struct ProxyPortCheck {
         else {
             return BastionError(
                 .invalidConfiguration, "port \(port) is in use, but the proxy needs it (\(key))",
-                hint: "end the program that listens on it (`ss -ltnp` shows it), or give the proxy another port with \(key)")
+                hint: "stop the program that listens on it (`ss -ltnp` shows it), or give the proxy another port with \(key)")
         }
         return BastionError(
             .invalidConfiguration, "port \(port) is in use by PostgreSQL, but the proxy needs it (\(key))",

@@ -58,7 +58,7 @@ struct PortInspection {
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var found: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(host, "\(port)", &hints, &found) == 0, let found else {
-            facts.reason = "\(host) is no address of this machine that can be looked at"
+            facts.reason = "\(host) is not an address of this machine"
             return facts
         }
         defer { freeaddrinfo(found) }

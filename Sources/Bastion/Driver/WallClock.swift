@@ -14,7 +14,7 @@ func makeDirectories(_ path: String) throws(BastionError) {
     for part in path.split(separator: "/") {
         partial += "/" + part
         guard mkdir(partial, 0o755) == 0 || errno == EEXIST else {
-            throw BastionError(.io, "could not make the directory \"\(partial)\"", detail: String(cString: strerror(errno)))
+            throw BastionError(.io, "could not create the directory \"\(partial)\"", detail: String(cString: strerror(errno)))
         }
     }
 }

@@ -146,8 +146,8 @@ final class HookDesk: Sendable {
         let name = call.action.rawValue
         switch end {
         case .exited(0): log(NodeEvent(.info, "hook.ended", "\(name) has ended", fields))
-        case .exited(let status): log(NodeEvent(.warning, "hook.failed", "\(name) ended with status \(status)", fields))
-        case .signalled(let signal): log(NodeEvent(.warning, "hook.failed", "\(name) was ended by signal \(signal)", fields))
+        case .exited(let status): log(NodeEvent(.warning, "hook.failed", "\(name) exited with status \(status)", fields))
+        case .signalled(let signal): log(NodeEvent(.warning, "hook.failed", "\(name) was terminated by signal \(signal)", fields))
         case .ended(let reason): log(NodeEvent(.warning, "hook.stopped", "\(name) was stopped: \(reason)", fields))
         }
     }
@@ -182,8 +182,8 @@ extension HookProgram.End {
     fileprivate var failure: String? {
         switch self {
         case .exited(0): nil
-        case .exited(let status): "it ended with status \(status)"
-        case .signalled(let signal): "it was ended by signal \(signal)"
+        case .exited(let status): "it exited with status \(status)"
+        case .signalled(let signal): "it was terminated by signal \(signal)"
         case .ended(let reason): reason
         }
     }

@@ -155,7 +155,7 @@ struct HookOutput {
 
     private mutating func tell(_ line: ArraySlice<UInt8>, _ onLine: (String) -> Void) {
         count += 1
-        if count == Self.mostLines + 1 { return onLine("... and more, which is not kept") }
+        if count == Self.mostLines + 1 { return onLine("... further output is discarded") }
         guard count <= Self.mostLines, !line.isEmpty else { return }
         onLine(String(decoding: line.prefix(Self.longestLine), as: UTF8.self))
     }

@@ -15,7 +15,7 @@ struct ArchiveUnpacking {
         do throws(BastionError) {
             let facts = try ArchiveReader.read(source.file) { (path, piece) throws(BastionError) in try writer.take(path, piece) }
             guard facts.sha256 == source.sha256 else {
-                throw refusal(.integrity, "integrity", "the archive changed while it was read", hint: "try again")
+                throw refusal(.integrity, "integrity", "the backup changed while it was read", hint: "try again")
             }
             try writer.finish()
         } catch {
@@ -31,7 +31,7 @@ struct ArchiveUnpacking {
             guard TextFiles.entries(directory).isEmpty else {
                 throw refusal(
                     .preconditionFailed, "not_empty", "the directory \"\(directory)\" is not empty",
-                    hint: "name a new one: nothing is ever merged")
+                    hint: "specify a new or empty directory")
             }
         }
         let root = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)

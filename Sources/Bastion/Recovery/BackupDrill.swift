@@ -29,8 +29,8 @@ struct BackupDrill {
             id: source.manifest.id, stateSHA256: digest, durationSeconds: (ContinuousClock.now - started).inSeconds,
             steps: [
                 "verified    \(source.manifest.id), \(source.archive.isSealed ? "good" : "unsealed")",
-                "restored    into a private directory, removed again", "started     one isolated member; it led and committed",
-                "compared    the state read back is what a restore has to give",
+                "restored    into a private directory, removed again", "started     one isolated member, which committed an entry",
+                "compared    the restored state matches the backup",
             ], postgres: data, failures: data?.failures(against: input) ?? [])
         if output.ok, let node = configuration?.node.name { await record(output, of: source, on: node) }
         return output

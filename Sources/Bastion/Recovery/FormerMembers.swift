@@ -36,15 +36,16 @@ struct FormerMembers: Sendable {
         let ours = answers.filter { $0.belongs(to: source.clusterID) }
         if let live = ours.first(where: { $0.hasLeader }) {
             throw refusal(
-                .preconditionFailed, "cluster_alive", "the cluster runs: node \"\(live.name)\" at \(live.address.description) has a leader",
-                hint: "this node comes back without an archive: `pgbastion node reset` and start here, then "
-                    + "`pgbastion node rejoin \(site.node)` on \(live.name); --assume-dead restores in spite of it")
+                .preconditionFailed, "cluster_alive",
+                "the cluster is running: node \"\(live.name)\" at \(live.address.description) has a Raft leader",
+                hint: "this node can rejoin without a backup: `pgbastion node reset` and start here, then "
+                    + "`pgbastion node rejoin \(site.node)` on \(live.name); --assume-dead restores anyway")
         }
         if let running = ours.first {
             throw refusal(
                 .preconditionFailed, "member_running",
-                "node \"\(running.name)\" at \(running.address.description) runs as a member of that cluster, without a leader",
-                hint: "stop it, or recover what it has with `pgbastion raft recover`; --assume-dead restores in spite of it")
+                "node \"\(running.name)\" at \(running.address.description) runs as a member of that cluster, without a Raft leader",
+                hint: "stop it, or recover what it has with `pgbastion raft recover`; --assume-dead restores anyway")
         }
         let members = source.state.memberNodes.filter { $0.name != site.node && !site.isHere($0) }.map(\.name.rawValue)
         try MemberSurvey.refuse(

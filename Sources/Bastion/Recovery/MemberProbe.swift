@@ -58,7 +58,7 @@ package struct MemberProbe: Sendable {
         guard !addresses.isEmpty else { return [] }
         let transport: PeerTransport
         do throws(BastionError) { transport = try BootstrapCheck(configuration: configuration, caller: caller).makeTransport() } catch {
-            return addresses.map { Answer(address: $0, doubt: "it could not be asked: \(error.message)") }
+            return addresses.map { Answer(address: $0, doubt: "it could not be queried: \(error.message)") }
         }
         let limit = limit
         let answers = await withTaskGroup(of: Reply.self) { group in

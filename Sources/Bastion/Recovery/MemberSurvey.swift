@@ -20,7 +20,7 @@ struct MemberSurvey {
         for answer in answers {
             let place = answer.address.name.map { "node \"\($0)\" at \(answer.address.description)" } ?? answer.address.description
             if let doubt = answer.doubt {
-                found.append("\(place) accepts connections but does not answer as a member: \(doubt)")
+                found.append("\(place) accepts connections but failed member authentication: \(doubt)")
             }
             guard let hello = answer.hello, let expected = answer.address.name?.rawValue, members.contains(expected) else { continue }
             if hello.clusterID == cluster, hello.nodeName.rawValue != expected {
@@ -43,6 +43,6 @@ struct MemberSurvey {
         throw refusal(
             .preconditionFailed, "member_unclear", "whether the other members are gone is not clear: \(first)",
             detail: doubts.count > 1 ? doubts.dropFirst().joined(separator: "; ") : nil,
-            hint: "look at that machine and run this again, \(remedy)", overridable: true)
+            hint: "check that machine and retry, \(remedy)", overridable: true)
     }
 }

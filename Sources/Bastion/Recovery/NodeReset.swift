@@ -57,7 +57,7 @@ package struct NodeReset: Sendable {
         guard voters == [directory.identity.memberID.rawValue] else { return }
         throw BastionError(
             .onlyVoter, "node \"\(site.node)\" is the only voter of its cluster", detail: "No other copy of the cluster's state is left.",
-            hint: "`pgbastion backup --offline` saves it first; `--override only_voter` resets in spite of it",
+            hint: "`pgbastion backup --offline` saves it first; `--override only_voter` resets it anyway",
             checks: [FailedCheck(id: "only_voter", overridable: true)])
     }
 

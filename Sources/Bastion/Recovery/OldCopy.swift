@@ -49,7 +49,7 @@ struct OldCopy: Sendable {
             directory.complete.state, index: directory.lastIndex, time: try site.stamp(), warnings: [])
         log(
             .warn,
-            "an older copy of the Raft directory was found and no member of its cluster answers: its state goes on as cluster "
+            "an older copy of the Raft directory was found and no member of its cluster answers: its state continues as cluster "
                 + "\(outcome.clusterID.short), epoch \(outcome.epoch), paused",
             ["event": "raft.recovered", "moved_to": outcome.movedTo ?? "", "hint": outcome.next.dropFirst().joined(separator: "; ")])
         return .recovered(outcome)
@@ -69,8 +69,8 @@ struct OldCopy: Sendable {
         BastionError(
             .corrupt, "the Raft directory \"\(site.directory)\" is an older copy",
             detail: "rule ST11: it was last started as generation \(store.generation), this machine remembers a later one. A copy has "
-                + "forgotten votes and entries, so it may not take part, and no member answers that has a leader",
-            hint: "if the cluster lives, start it and try again, or run `pgbastion node reset`, then `pgbastion node rejoin` on a member; "
+                + "lost votes and entries, so it cannot participate, and no member with a Raft leader responds",
+            hint: "if the cluster is intact, start it and retry, or run `pgbastion node reset`, then `pgbastion node rejoin` on a member; "
                 + "if every other member is lost, run `pgbastion raft recover --apply`")
     }
 }

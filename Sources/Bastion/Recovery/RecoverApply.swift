@@ -31,7 +31,7 @@ package struct RecoverApply: Sendable {
         guard !facts.quorumExists else {
             throw refusal(
                 .preconditionFailed, "quorum_exists",
-                facts.voters.count < 2 ? "this node is the only voter: it needs nobody else" : "a majority of the voters runs",
+                facts.voters.count < 2 ? "this node is the only voter, so it has quorum" : "a majority of the voters runs",
                 detail: "answering: \(facts.answering.joined(separator: ", "))", hint: "start pgbastion here: `systemctl start pgbastion`")
         }
         if !overrides.contains("member_unclear") { try MemberSurvey.refuse(facts.doubts, "or add --override member_unclear") }

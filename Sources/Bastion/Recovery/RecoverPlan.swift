@@ -84,7 +84,7 @@ package struct RecoverPlan: Sendable {
                     throw refusal(
                         .preconditionFailed, "cluster_mismatch",
                         "\"\(file)\" is of cluster \(other.clusterID.prefix(8)), this node of \(own.clusterID.prefix(8))",
-                        hint: "give plans of survivors of one cluster only")
+                        hint: "use recovery reports from one cluster only")
                 }
                 survivors.append(other)
             }
@@ -146,16 +146,16 @@ package struct RecoverPlan: Sendable {
         let data: JSONValue?
         do throws(BastionError) { data = try OperationEnvelope(parsing: Array(text.utf8)).data } catch {
             throw BastionError(
-                .invalidData, "\"\(file)\" is no plan of `pgbastion raft recover -o json`", detail: error.detail ?? error.message)
+                .invalidData, "\"\(file)\" is not a report of `pgbastion raft recover -o json`", detail: error.detail ?? error.message)
         }
         var found: [SurvivorFacts] = []
         for node in data?["nodes"]?.elements ?? [] {
             do { found.append(try JSONDecoder().decode(SurvivorFacts.self, from: Data(node.bytes))) } catch {
                 throw BastionError(
-                    .invalidData, "\"\(file)\" is no plan of `pgbastion raft recover -o json`", detail: "\(error)")
+                    .invalidData, "\"\(file)\" is not a report of `pgbastion raft recover -o json`", detail: "\(error)")
             }
         }
-        guard !found.isEmpty else { throw BastionError(.invalidData, "\"\(file)\" is no plan of `pgbastion raft recover -o json`") }
+        guard !found.isEmpty else { throw BastionError(.invalidData, "\"\(file)\" is not a report of `pgbastion raft recover -o json`") }
         return found
     }
 }

@@ -11,7 +11,7 @@ enum RecoverText {
         }
         if !plan.doubts.isEmpty {
             let doubts = plan.doubts.map { "  \($0)" }.joined(separator: "\n")
-            return "whether quorum is lost is not clear:\n\(doubts)\nlook at that machine, then run this again"
+            return "could not determine whether quorum is lost:\n\(doubts)\ncheck that machine, then retry"
         }
         var table = TextTable("NODE", "CLUSTER", "LAST TERM/INDEX", "COMMIT", "PG STATE", "TL", "LSN")
         for node in plan.survivors {
@@ -28,7 +28,7 @@ enum RecoverText {
             lines.append(
                 "not seen: \(plan.notSeen.joined(separator: ", ")); run this on each survivor with -o json and add it with --with FILE")
         }
-        if plan.uncommitted > 0 { lines.append("\(plan.uncommitted) entries behind the known commit index are kept as well") }
+        if plan.uncommitted > 0 { lines.append("\(plan.uncommitted) entries after the known commit index are kept too") }
         return (lines + commands(plan).prefix(1).map { "next, on \(plan.applyOn.name):  \($0)" }).joined(separator: "\n")
     }
 
@@ -44,7 +44,7 @@ enum RecoverText {
             "cluster    \(site.clusterName) \(own.clusterID.prefix(8)) epoch \(own.epoch) -> new id, epoch \(own.epoch + 1), paused",
             "members    \(own.voters.joined(separator: ", ")) -> \(own.name)",
             "state      of this node up to index \(own.lastIndex)"
-                + (plan.facts.uncommitted > 0 ? ", \(plan.facts.uncommitted) entries behind the known commit index among it" : ""),
+                + (plan.facts.uncommitted > 0 ? ", \(plan.facts.uncommitted) entries of it after the known commit index" : ""),
             "moves      \(site.directory) -> \(plan.movesTo)",
         ].joined(separator: "\n")
     }

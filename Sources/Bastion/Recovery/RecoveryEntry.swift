@@ -47,7 +47,7 @@ package struct RecoveryEntry: Sendable {
         let archive = try await RestoreSource.open(options, configuration: try RecoverySite.configurationIfPresent(at: configurationPath))
             .archive
         let files = try ArchiveUnpacking(directory: directory).unpack(archive)
-        let note = archive.isSealed ? [] : ["the archive has no sidecar: nothing says that it is as it was written"]
+        let note = archive.isSealed ? [] : ["the checksum file is missing, so the backup may have been modified"]
         return OperationResult(
             text: "\(archive.manifest.id) is unpacked into \(directory): \(files.count) files, every checksum verified",
             data: .record([("files", .array(files.map { .string($0) }))]), warnings: archive.warnings + note)

@@ -114,7 +114,7 @@ package struct RecoverySite: Sendable {
         }
         let free = Int(space.f_bavail) * Int(space.f_frsize)
         guard free >= bytes else {
-            throw refusal(.io, "no_space", "\"\(folder)\" has no room for the new directory", detail: "\(free) bytes free, \(bytes) needed")
+            throw refusal(.io, "no_space", "\"\(folder)\" lacks space for the new directory", detail: "\(free) bytes free, \(bytes) needed")
         }
     }
 

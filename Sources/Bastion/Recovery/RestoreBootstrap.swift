@@ -95,15 +95,15 @@ package struct RestoreBootstrap: Sendable {
         guard source.manifest.cluster.name == site.clusterName else {
             throw refusal(
                 .preconditionFailed, "cluster_name_mismatch",
-                "the archive is of cluster \"\(source.manifest.cluster.name)\", the configuration names \"\(site.clusterName)\"",
-                hint: "restore the right archive, or mend cluster.name in \"\(site.configurationPath)\"")
+                "the backup belongs to cluster \"\(source.manifest.cluster.name)\", the configuration names \"\(site.clusterName)\"",
+                hint: "restore the right backup, or correct cluster.name in \"\(site.configurationPath)\"")
         }
         let here = site.node.rawValue
         guard input.node ?? here == here, input.voters?.contains(here) ?? true else {
             throw refusal(
                 .preconditionFailed, "other_node", "this is node \"\(here)\", and the restore is meant for another one",
                 detail: "node: \(input.node ?? "-"), voters: \(input.voters?.joined(separator: ", ") ?? "-")",
-                hint: "run it on the node that shall be the first voter")
+                hint: "run it on the node that is to be the first voter")
         }
         let members = source.state.memberNodes.map(\.name)
         guard members.contains(site.node) || input.asNewNode == true else {
@@ -121,9 +121,9 @@ package struct RestoreBootstrap: Sendable {
         else { return }
         guard String(found) == expected else {
             throw refusal(
-                .integrity, "system_id_mismatch", "the PostgreSQL data in \"\(directory)\" is not that of the archive's cluster",
-                detail: "system identifier \(found), the archive has \(expected)",
-                hint: "restore an archive of this cluster, or put the right data directory there")
+                .integrity, "system_id_mismatch", "the PostgreSQL data in \"\(directory)\" does not belong to the backup's cluster",
+                detail: "system identifier \(found), the backup has \(expected)",
+                hint: "restore a backup of this cluster, or put the right data directory there")
         }
     }
 
@@ -131,17 +131,17 @@ package struct RestoreBootstrap: Sendable {
         var list = source.archive.warnings + node.warnings
         let age = Duration.milliseconds(wallClock() - source.manifest.createdAt.seconds * 1000)
         if age > configuration.backup.maxAge, input.allowOlder != true {
-            list.append("the archive is \(RecoveryText.age(age)) old; backup.max_age is \(RecoveryText.age(configuration.backup.maxAge))")
+            list.append("the backup is \(RecoveryText.age(age)) old; backup.max_age is \(RecoveryText.age(configuration.backup.maxAge))")
         }
         if source.manifest.source.mode == .stale {
-            list.append("the archive was made without a leader (--stale): it may lack the newest changes")
+            list.append("the backup was made without a Raft leader (--stale): it may lack the newest changes")
         }
-        if source.manifest.source.assumedCommitted { list.append("the archive holds entries that were assumed to be committed") }
-        if let newer = source.archive.newerID, input.allowOlder != true { list.append("there is a newer good archive: \(newer)") }
+        if source.manifest.source.assumedCommitted { list.append("the backup has entries that were assumed to be committed") }
+        if let newer = source.archive.newerID, input.allowOlder != true { list.append("there is a newer valid backup: \(newer)") }
         let silent = answers.filter { $0.hello == nil }.map(\.name)
         if !silent.isEmpty { list.append("not reached: \(silent.joined(separator: ", ")); make sure that pgbastion is stopped there") }
         if configuration.postgresql?.dataDirectory == nil { list.append("this node has no PostgreSQL: it is a witness") }
-        if !source.archive.isSealed { list.append("the archive has no sidecar (--override unsealed)") }
+        if !source.archive.isSealed { list.append("the checksum file is missing (--override unsealed)") }
         if input.ignoresMembers {
             let alive = answers.filter { $0.belongs(to: source.clusterID) }.map(\.name)
             list.append("--assume-dead: members that run are ignored" + (alive.isEmpty ? "" : ": \(alive.joined(separator: ", "))"))
@@ -153,7 +153,7 @@ package struct RestoreBootstrap: Sendable {
     private func configurationNotes() -> [String] {
         guard !node.isBare else { return [] }
         let keys = source.files.configuration.redactedKeys
-        let secrets = keys.map { "not in the archive: \($0) is taken from the configuration file here" }
+        let secrets = keys.map { "not in the backup: \($0) is taken from the local configuration file" }
         let archived: NodeConfiguration
         do throws(BastionError) { archived = try source.files.configuration.parsed(as: "the archived configuration") } catch {
             return secrets

@@ -23,7 +23,7 @@ struct RestoreRehearsal {
             digest = try StateCodec.digest(of: expected)
             guard try StateCodec.canonical(found) == StateCodec.canonical(expected) else {
                 throw BastionError(
-                    .integrity, "a restore of \(manifest.id) does not give the state it has to",
+                    .integrity, "a restore of \(manifest.id) does not produce the expected state",
                     detail: "digest \(try StateCodec.digest(of: found)), expected \(digest)")
             }
         } catch let error as BastionError {
@@ -36,7 +36,7 @@ struct RestoreRehearsal {
 
     private func transformed(_ member: MemberID) throws(BastionError) -> ClusterState {
         guard let node = manifest.raft.voters.first.flatMap({ NodeName($0) }) ?? state.sortedNodes.first?.name else {
-            throw BastionError(.integrity, "the archive has no member that could be restored")
+            throw BastionError(.integrity, "the backup has no member that could be restored")
         }
         return state.restored(
             on: node, member: member, newID: ClusterID(rawValue: .random(in: 1 ... .max)), now: wallClockMilliseconds(),
@@ -78,11 +78,11 @@ struct RestoreRehearsal {
                     raft.persisted(through: batch.number)
                 }
                 guard ready.committed.allSatisfy({ $0.kind == .empty }), ready.messages.isEmpty else {
-                    throw BastionError(.integrity, "the restored member does not stand alone")
+                    throw BastionError(.integrity, "the restored member is not the only voter")
                 }
             }
         }
-        guard raft.hasCommittedInTerm else { throw BastionError(.integrity, "the restored member did not become the leader") }
+        guard raft.hasCommittedInTerm else { throw BastionError(.integrity, "the restored member did not become the Raft leader") }
         try store.close()
         do { return try StateCodec.decode(ClusterState.self, snapshot.data) } catch {
             throw BastionError(.integrity, "the restored state cannot be read", detail: "\(error)")

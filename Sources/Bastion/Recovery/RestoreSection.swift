@@ -48,8 +48,8 @@ package struct RestoreSection: Sendable {
         guard source.manifest.cluster.name == site.clusterName else {
             throw refusal(
                 .preconditionFailed, "cluster_name_mismatch",
-                "the archive is of cluster \"\(source.manifest.cluster.name)\", this one is \"\(site.clusterName)\"",
-                hint: "take an archive of this cluster: `pgbastion backup list`")
+                "the backup belongs to cluster \"\(source.manifest.cluster.name)\", this one is \"\(site.clusterName)\"",
+                hint: "use a backup of this cluster: `pgbastion backup list`")
         }
         var before: [String: String] = [:]
         for member in present["parameters"]?.members ?? [] { before[member.name] = member.value.string }

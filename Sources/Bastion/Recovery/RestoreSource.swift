@@ -23,12 +23,12 @@ package struct RestoreSource: Sendable {
             guard error.code == .integrity || error.code == .invalidData else { throw error }
             throw refusal(
                 error.code, error.code == .integrity ? "integrity" : "unsupported_archive", error.message, detail: error.detail,
-                hint: error.hint ?? "take another archive: `pgbastion backup list`")
+                hint: error.hint ?? "use another backup: `pgbastion backup list`")
         }
         guard archive.isSealed || input.passesOver("unsealed") else {
             throw refusal(
-                .integrity, "unsealed", "the archive has no sidecar, so nothing says that it is as it was written",
-                detail: "Everything inside of it is consistent.", hint: "`--override unsealed` takes it as it is", overridable: true)
+                .integrity, "unsealed", "the checksum file is missing, so the backup may have been modified",
+                detail: "Its contents are consistent.", hint: "use `--override unsealed` to accept it", overridable: true)
         }
         return try RestoreSource(archive)
     }
@@ -38,7 +38,7 @@ package struct RestoreSource: Sendable {
         var members: [String: [UInt8]] = [:]
         let facts = try ArchiveReader.read(archive.file) { (path, piece) throws(BastionError) in members[path, default: []] += piece }
         guard facts.sha256 == archive.sha256 else {
-            throw refusal(.integrity, "integrity", "the archive changed while it was read", hint: "try again")
+            throw refusal(.integrity, "integrity", "the backup changed while it was read", hint: "try again")
         }
         self.archive = archive
         state = try StateArchive.state(members.removeValue(forKey: ArchiveMember.state) ?? [])

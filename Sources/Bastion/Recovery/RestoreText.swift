@@ -20,7 +20,8 @@ enum RestoreText {
         var lines = [
             row(
                 "archive",
-                "\(manifest.id) (\(age) old, \(manifest.source.mode.rawValue), \(plan.source.archive.isSealed ? "verified" : "verified, not sealed"))"
+                "\(manifest.id) (\(age) old, \(manifest.source.mode.rawValue), "
+                    + "\(plan.source.archive.isSealed ? "verified" : "verified, checksum file missing"))"
             ),
             row(
                 "cluster",
@@ -53,7 +54,7 @@ enum RestoreText {
             found == nil
             ? "no data directory here"
             : plan.source.manifest.postgres.systemIdentifier == nil
-                ? "the archive names no system identifier" : "system identifier matches"
+                ? "the backup has no system identifier" : "system identifier matches"
         guard let primary = plan.source.state.primary else { return "\(identity); no primary then" }
         return "\(identity); primary then: \(primary.node), timeline \(primary.timeline) (to be verified)"
     }
@@ -85,7 +86,7 @@ enum RestoreText {
     static func outcome(_ outcome: RestoreBootstrap.Outcome, _ what: String, _ site: RecoverySite, _ notes: [String]) -> String {
         var lines = [
             "cluster \(site.clusterName) is \(what): new id \(outcome.clusterID.short), epoch \(outcome.epoch), paused, on \(site.node) alone",
-            outcome.movedTo.map { "the directory from before is \($0)" } ?? "there was no directory before",
+            outcome.movedTo.map { "the previous directory is kept as \($0)" } ?? "there was no previous directory",
         ]
         if !outcome.cancelledDirectives.isEmpty {
             lines.append("cancelled directives: \(outcome.cancelledDirectives.joined(separator: ", "))")
@@ -114,7 +115,7 @@ enum RestoreText {
         var lines = plan.previous.map { ["\($0) \(verb) put back as \(site.directory)"] } ?? []
         lines.append(
             plan.marker == nil
-                ? "the interrupted restore of \(site.directory) \(verb) taken back"
+                ? "the interrupted restore of \(site.directory) \(verb) undone"
                 : "what was restored \(isDone ? "is" : "would be") kept as \(plan.undone)")
         if let data = plan.receipt?.dataDirectory { lines.append("the data in \(data) \(verb) moved to \(quarantine ?? "quarantine")") }
         lines += (plan.receipt?.files ?? []).map { "\($0) \(verb) renamed to \($0)\(plan.suffix)" }

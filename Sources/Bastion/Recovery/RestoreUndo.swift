@@ -41,7 +41,7 @@ package struct RestoreUndo: Sendable {
         receipt?.files.removeAll { !mayRename($0) }
         guard previous != nil || (marker.previous == nil && receipt != nil) else {
             throw refusal(
-                .notFound, "not_found", "the directory from before the restore is not there",
+                .notFound, "not_found", "the directory that the restore replaced is missing",
                 detail: marker.previous.map { "it was kept as \"\(site.swap.kept($0))\"" } ?? "There was none when it was restored.")
         }
         return Plan(previous: previous, undone: undone, marker: marker, receipt: receipt)

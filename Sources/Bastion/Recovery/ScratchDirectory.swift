@@ -14,7 +14,7 @@ struct ScratchDirectory {
         Self.deleteAbandoned(in: parent)
         var template = Array("\(TypedPath.absolute(parent))/\(Self.prefix)XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw BastionError(.io, "could not make a directory in \"\(parent)\"", detail: String(cString: strerror(errno)))
+            throw BastionError(.io, "could not create a directory in \"\(parent)\"", detail: String(cString: strerror(errno)))
         }
         path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         // The lock gets its name once it is held. The service user passes through to a private subdirectory.

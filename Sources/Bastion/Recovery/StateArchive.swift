@@ -5,7 +5,7 @@ import FailoverCore
 enum StateArchive {
     static func state(_ bytes: [UInt8]) throws(BastionError) -> ClusterState {
         do { return try ArchivedState(document: bytes).clusterState() } catch {
-            throw BastionError(.integrity, "the state in the archive cannot be loaded", detail: "\(error)")
+            throw BastionError(.integrity, "the state in the backup cannot be loaded", detail: "\(error)")
         }
     }
 }

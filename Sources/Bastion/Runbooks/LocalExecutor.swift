@@ -21,7 +21,7 @@ struct LocalExecutor: Sendable {
 
     func result(of call: OperationInvocation, node: String?) async -> Result<OperationResult, BastionError> {
         guard let definition = LocalExecutor.definition(call.operation) else {
-            return .failure(BastionError(.internal, "\"\(call.operation)\" is no operation of this machine"))
+            return .failure(BastionError(.internal, "\"\(call.operation)\" is not a local operation"))
         }
         do throws(BastionError) {
             let commands = OfflineCommands(configurationPath: configurationPath(node), connect: connect, note: note)
@@ -38,8 +38,8 @@ struct LocalExecutor: Sendable {
     private static func failure(_ result: OperationResult, _ call: OperationInvocation) -> BastionError? {
         switch result.exitStatus {
         case 0, 2: nil
-        case 7: BastionError(.incomplete, "\(call.operation) did not finish everything", detail: result.text)
-        case 9: BastionError(.integrity, "\(call.operation) found something wrong", detail: result.text)
+        case 7: BastionError(.incomplete, "\(call.operation) completed only partially", detail: result.text)
+        case 9: BastionError(.integrity, "\(call.operation) found problems", detail: result.text)
         case 10: BastionError(.notFound, result.text)
         default: BastionError(.failed, "\(call.operation) failed", detail: result.text)
         }
@@ -49,7 +49,7 @@ struct LocalExecutor: Sendable {
     func execute(_ program: String, _ arguments: [String]) async -> Result<Void, BastionError> {
         guard program.hasPrefix("/") else {
             return .failure(
-                BastionError(.usage, "\"\(program)\" is no absolute path", hint: "name the program of `exec` by its whole path"))
+                BastionError(.usage, "\"\(program)\" is not an absolute path", hint: "give `exec` the program's absolute path"))
         }
         note("running \(program)")
         guard await OutsideProgram.output(program, arguments, within: .seconds(1800)) != nil else {

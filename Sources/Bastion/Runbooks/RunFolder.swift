@@ -47,7 +47,7 @@ package final class RunFolder {
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             close(descriptor)
             throw BastionError(
-                .locked, "run \"\(run)\" is carried out by another process", hint: "look at it with `pgbastion runbook status \(run)`")
+                .locked, "run \"\(run)\" is being executed by another process", hint: "see `pgbastion runbook status \(run)`")
         }
         guard pgb_fsync_path(path) == 0 else {
             throw BastionError(.io, "\"\(path)\" cannot be synced", detail: String(cString: strerror(errno)))
@@ -78,7 +78,7 @@ package final class RunFolder {
         guard let text = TextFiles.read("\(path)/journal.jsonl"), !text.isEmpty, !text.hasSuffix("\n") else { return }
         let whole = text.lastIndex(of: "\n").map { text[...$0].utf8.count } ?? 0
         guard ftruncate(descriptor, off_t(whole)) == 0 else {
-            throw BastionError(.io, "the journal in \"\(path)\" cannot be mended", detail: String(cString: strerror(errno)))
+            throw BastionError(.io, "the journal in \"\(path)\" cannot be repaired", detail: String(cString: strerror(errno)))
         }
     }
 

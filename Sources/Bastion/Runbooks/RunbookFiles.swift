@@ -61,7 +61,7 @@ package enum RunbookFiles {
             bytes += chunk[..<count]
             guard bytes.count <= largest else {
                 throw BastionError(
-                    .invalidData, "the file \"\(path)\" has more than \(largest >> 20) MiB; nothing that belongs here is so large")
+                    .invalidData, "the file \"\(path)\" has more than \(largest >> 20) MiB")
             }
         }
     }

@@ -206,7 +206,7 @@ package struct RunbookRunner: Sendable {
         let result: RunResult
         do throws(RunHalt) { result = try await engine.run() } catch {
             if case .journal(let failure) = error { throw failure }
-            throw BastionError(.interrupted, "the run stopped", hint: "go on with `\(resume)`")
+            throw BastionError(.interrupted, "the run stopped", hint: "continue with `\(resume)`")
         }
         if [.held, .interrupted].contains(result.status) {
             console.note("continue with `\(resume)`, or end the run with `rollback` or `abort`")
@@ -240,7 +240,7 @@ package struct RunbookRunner: Sendable {
             let runs = answer["runs"] ?? .array([])
             for summary in try JSONText.decode([RunSummary].self, from: runs) { known[summary.id] = summary }
         } catch {
-            console.note("the cluster cannot be asked: \(error.message)")
+            console.note("the cluster cannot be queried: \(error.message)")
         }
         for run in RunFolder.runs(root) where known[run] == nil {
             let journal: Journal

@@ -38,7 +38,7 @@ final class SandboxHands: ManualHands {
     func perform(_ work: ManualWork) async -> Result<Void, BastionError> {
         guard work.hasSandbox else {
             return .failure(
-                BastionError(.failed, "manual step \"\(work.step)\" has no `sandbox` list: nobody can do it here"))
+                BastionError(.failed, "manual step \"\(work.step)\" has no `sandbox` list, so it cannot run in a sandbox"))
         }
         for call in work.sandbox {
             if case .failure(let error) = await perform(call) { return .failure(error) }

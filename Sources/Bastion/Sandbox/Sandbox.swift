@@ -137,8 +137,8 @@ package struct Sandbox: Sendable {
             let lines = TextFiles.read(layout.log(ended))?.split(separator: "\n") ?? []
             let reason = String(lines.last { $0.contains(": error: ") } ?? lines.last ?? "")
             throw BastionError(
-                .failed, "the daemon of \"\(ended.name)\" ended at once", detail: reason.replacing("pgbastion: detail: ", with: ""),
-                hint: "look at \(layout.log(ended))")
+                .failed, "the daemon of \"\(ended.name)\" exited immediately", detail: reason.replacing("pgbastion: detail: ", with: ""),
+                hint: "see \(layout.log(ended))")
         }
         for node in layout.nodes.dropFirst() {
             log("adding \(node.name)")
@@ -203,6 +203,6 @@ package struct Sandbox: Sendable {
         }
         throw BastionError(
             .timeout, "the sandbox did not reach: \(what), within \(seconds) s", detail: last.isEmpty ? nil : last,
-            hint: "look at \(layout.directory)/node1/daemon.log")
+            hint: "see \(layout.directory)/node1/daemon.log")
     }
 }

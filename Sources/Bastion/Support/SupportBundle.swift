@@ -120,7 +120,7 @@ package struct SupportBundle: Sendable {
             members.append(.init(path, options.redacts ? clean.bytes : Array((TextFiles.read(configurationPath) ?? "").utf8)))
         } catch {
             let reason = error.bastionError
-            missing.append((path, "what cannot be understood cannot be redacted: \(reason.detail ?? reason.message)"))
+            missing.append((path, "an invalid file cannot be redacted: \(reason.detail ?? reason.message)"))
             warnings.append("the configuration file is not in the bundle: \(reason.message)")
         }
         let findings = ConfigurationEntry.validate(configurationPath)

@@ -11,10 +11,10 @@ function actions(s, serving) {
   const replicas = s.nodes.filter(node => node.role === 'replica').map(node => node.name);
   const button = (name, run, disabled) => make('button', { type: 'button', disabled, on: { click: run } }, name);
   bar.replaceChildren(
-    button('Switchover …', () => change('switchover', 'Switchover', 'Another node becomes the primary, without loss. New transactions wait for a moment.', replicas, 'main'), !serving || !!s.operation || !replicas.length),
+    button('Switchover …', () => change('switchover', 'Switchover', 'Another node becomes the primary, without data loss. New transactions wait for a moment.', replicas, 'main'), !serving || !!s.operation || !replicas.length),
     button('Failover …', () => change('failover', 'Failover', 'The old primary is fenced and a replica is promoted. With a live primary, a switchover is the better choice.', replicas, 'danger'), !replicas.length),
-    s.paused.active ? button('Resume failover …', () => change('resume', 'Resume automatic failover', 'A dead primary is replaced by itself again.', null, 'main'))
-      : button('Pause failover …', () => change('pause', 'Pause automatic failover', 'No node is promoted by itself until it is resumed. Manual operations still work.', null, 'main')));
+    s.paused.active ? button('Resume failover …', () => change('resume', 'Resume automatic failover', 'A failed primary is replaced automatically again.', null, 'main'))
+      : button('Pause failover …', () => change('pause', 'Pause automatic failover', 'No node is promoted automatically until failover is resumed. Manual operations still work.', null, 'main')));
 }
 
 function openDialog(...children) {
@@ -57,7 +57,7 @@ function change(operation, name, meaning, targets, kind) {
   });
   if (choice) choice.addEventListener('change', plan);
   openDialog(make('h3', { id: 'dialog-title' }, name), make('p', {}, meaning),
-    choice && make('label', { for: 'target' }, 'New primary', choice), reason && make('label', { for: 'reason' }, 'Reason, shown to everybody', reason),
+    choice && make('label', { for: 'target' }, 'New primary', choice), reason && make('label', { for: 'reason' }, 'Reason, for the audit log', reason),
     steps, trouble, make('div', { class: 'row' }, make('button', { type: 'submit', id: 'cancel' }, 'Cancel'), confirm));
   (choice || reason || confirm).focus();
   plan();

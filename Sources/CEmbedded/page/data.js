@@ -103,7 +103,7 @@ async function look() {
   try {
     take(await ask('/v1/operations/status'), '');
   } catch (error) {
-    if (error.status === 401 || error.status === 403) byId('seen').textContent = 'this node wants a token for reading';
+    if (error.status === 401 || error.status === 403) byId('seen').textContent = 'this node requires an API token for reads';
     else if (Date.now() - page.at > 4000) silent();
   }
 }

@@ -17,7 +17,7 @@ function showHistory(data) {
     type: 'button', 'aria-pressed': String(page.range === range), 'data-range': range,
     on: { click: () => { page.range = range; page.asked.history = 0; aside(false); } } }, name)));
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  byId('history-since').textContent = 'As ' + data.node + ' remembers it since ' + day(data.since) + clock24(data.since) + '. Times are ' + (zone || 'local') + '.';
+  byId('history-since').textContent = 'As ' + data.node + ' recorded it since ' + day(data.since) + clock24(data.since) + '. Times are ' + (zone || 'local') + '.';
   drawHistory();
   byId('happened').replaceChildren(happened(data), figures(data));
 }
@@ -116,7 +116,7 @@ function figures(data) {
     return [quantity.name, line.name, ...[Math.min(...known), now, Math.max(...known)].map(value => value == null || !known.length ? '–' : quantity.show(value))];
   }));
   const old = byId('happened').querySelector('details');
-  return make('details', { open: !!old && old.open }, make('summary', {}, 'The same in numbers'), simpleTable(['What', 'Of', 'Least', 'Now', 'Most'], rows, 'nothing yet'));
+  return make('details', { open: !!old && old.open }, make('summary', {}, 'Show as a table'), simpleTable(['What', 'Of', 'Least', 'Now', 'Most'], rows, 'nothing yet'));
 }
 
 const pointed = event => tell(Math.floor((event.clientX - byId('drawing').getBoundingClientRect().left) / byId('drawing').clientWidth * page.history.points.length));

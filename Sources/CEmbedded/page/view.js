@@ -10,7 +10,7 @@ function render() {
   const own = s.nodes.find(node => node.name === s.raft.node);
   byId('version').textContent = 'version ' + ((own && own.version) || '–');
   byId('live').className = 'dot on';
-  byId('seen').textContent = 'live from ' + s.raft.node + (s.stale_seconds > 0 ? ', without a leader for ' + age(s.stale_seconds) : '');
+  byId('seen').textContent = 'live from ' + s.raft.node + (s.stale_seconds > 0 ? ', without a Raft leader for ' + age(s.stale_seconds) : '');
   const aside = s.nodes.filter(node => awayWord(node)).map(node => node.name + awayWord(node).replace(',', ''));
   const [word, mood] = s.split_brain ? ['Split brain', 'bad'] : !s.raft.has_quorum ? ['No quorum', 'bad']
     : s.operation ? [title(s.operation.kind) + ' in progress', 'warn'] : !serving ? ['No primary', 'bad']
@@ -40,13 +40,13 @@ function cards(s, serving) {
   show('cards',
     card('Primary', serving ? s.primary.name : 'none', s.primary ? 'timeline ' + s.primary.timeline + ' · ' + s.primary.phase : s.primary_reason || '', serving ? '' : 'bad'),
     card('Quorum', [pips, s.raft.voters_reachable + ' of ' + s.raft.voters],
-      s.raft.has_quorum ? 'may lose ' + s.raft.failures_tolerated + ' more' : 'nothing can be decided', s.raft.has_quorum ? (s.raft.failures_tolerated === 0 && s.raft.voters > 2 ? 'warn' : '') : 'bad'),
+      s.raft.has_quorum ? 'fault tolerance ' + s.raft.failures_tolerated : 'quorum is lost', s.raft.has_quorum ? (s.raft.failures_tolerated === 0 && s.raft.voters > 2 ? 'warn' : '') : 'bad'),
     card('Raft leader', s.raft.leader_id || 'none', 'term ' + s.raft.term, s.raft.leader_id ? '' : 'bad'),
     card('Commits wait for', sync.mode === 'off' ? 'no replica' : !sync.required ? 'no replica now' : sync.required + ' of ' + sync.members.length,
       sync.mode === 'off' ? 'synchronous mode off' : 'mode ' + sync.mode + (sync.members.length ? ': ' + sync.members.join(', ') : ''), sync.degraded ? 'warn' : ''),
     card('Automatic failover', s.paused.active ? 'paused' : 'on',
-      s.paused.active ? [s.paused.reason, s.paused.by, s.paused.until && 'until ' + clock(s.paused.until)].filter(Boolean).join(' · ') : 'a dead primary is replaced', s.paused.active ? 'warn' : ''),
-    s.vip.address || s.vip.owner ? card('Virtual address', s.vip.owner || 'nobody', [s.vip.address, s.vip.owner_reason].filter(Boolean).join(' · '), s.vip.owner ? '' : 'warn') : '');
+      s.paused.active ? [s.paused.reason, s.paused.by, s.paused.until && 'until ' + clock(s.paused.until)].filter(Boolean).join(' · ') : 'a failed primary is replaced', s.paused.active ? 'warn' : ''),
+    s.vip.address || s.vip.owner ? card('Virtual IP', s.vip.owner || 'no owner', [s.vip.address, s.vip.owner_reason].filter(Boolean).join(' · '), s.vip.owner ? '' : 'warn') : '');
 }
 
 // The change that runs; one that has ended stays for half a minute, since a failover takes a second only.
@@ -112,7 +112,7 @@ function edge(svg, from, to, node, primary) {
   const middle = (from.y + to.y) / 2;
   svg.append(draw('path', { class: 'edge' + kind, d: `M ${from.x} ${from.y} C ${from.x} ${middle}, ${to.x} ${middle}, ${to.x} ${to.y}` }));
   const through = node.upstream && primary && node.upstream !== primary.name ? 'through ' + node.upstream : '';
-  const words = streaming ? through || (node.lag_bytes ? bytes(node.lag_bytes) + ' behind' : 'in step') : archive ? 'from the archive' : 'not streaming';
+  const words = streaming ? through || (node.lag_bytes ? bytes(node.lag_bytes) + ' behind' : 'caught up') : archive ? 'from the archive' : 'not streaming';
   const at = (from.x + to.x) / 2;
   svg.append(draw('rect', { class: 'edge-ground', x: at - words.length * 3.4 - 6, y: middle - 11, width: words.length * 6.8 + 12, height: 22, rx: 6 }),
     text(at, middle + 4.5, words, 'edge-label', 'middle'));
@@ -124,14 +124,15 @@ function nodeBox(svg, node, x, y, box, s) {
     draw('rect', { class: 'stripe ' + ill, x: x + 12, y: y + 14, width: 6, height: box.h - 28, rx: 3 }),
     text(x + 30, y + 28, node.name, 'name'), text(x + 30, y + 48, roleWord(node), 'small'),
     text(x + 30, y + 67, node.host + (node.postgres_port ? ':' + node.postgres_port : ''), 'small'));
-  const tags = [node.raft === 'leader' && 'LEADER', node.vip && 'VIP', node.sync === 'quorum' || node.sync === 'sync' ? 'SYNC' : null].filter(Boolean);
-  let right = x + box.w - 10;
-  for (const tag of tags) {
+  const tags = [node.vip && 'VIP', node.sync === 'quorum' || node.sync === 'sync' ? 'SYNC' : null].filter(Boolean);
+  // Draws a badge that ends at `right`, and returns where the next one ends.
+  const badge = (tag, right, top) => {
     const wide = tag.length * 7.6 + 12;
-    right -= wide;
-    group.append(draw('rect', { class: 'tagbox', x: right, y: y + 14, width: wide, height: 18, rx: 9 }), text(right + wide / 2, y + 27, tag, 'tag', 'middle'));
-    right -= 4;
-  }
+    group.append(draw('rect', { class: 'tagbox', x: right - wide, y: top, width: wide, height: 18, rx: 9 }), text(right - wide / 2, top + 13, tag, 'tag', 'middle'));
+    return right - wide - 4;
+  };
+  tags.reduce((right, tag) => badge(tag, right, y + 14), x + box.w - 10);
+  if (node.raft === 'leader') badge('RAFT LEADER', x + box.w - 10, y + box.h - 9);
   svg.append(group);
 }
 
@@ -149,7 +150,7 @@ function nodes(s) {
     make('td', {}, make('span', { class: 'badge ' + (kinds[node.role] ?? 'plain') }, node.role), tagWords(node)),
     make('td', {}, make('span', { class: 'badge ' + ({ '': awayWord(node) ? 'warn' : 'good', busy: 'warn', ill: 'bad' })[mood(node)] }, node.state.replace('_', ' ') + awayWord(node))),
     make('td', { class: 'number' }, bytes(node.lag_bytes)), make('td', { class: 'number' }, age(node.lag_seconds)),
-    make('td', { class: 'number' }, String(node.timeline ?? '–')), make('td', {}, node.raft + (node.reachable ? '' : ', silent')),
+    make('td', { class: 'number' }, String(node.timeline ?? '–')), make('td', {}, node.raft + (node.reachable ? '' : ', unreachable')),
     make('td', { class: 'number' }, String(node.connections ?? '–')),
     make('td', { class: 'reason' }, node.in_rotation ? 'yes' : 'no: ' + (node.rotation_reason || 'unknown')), make('td', { class: 'number' }, age(node.last_seen_seconds))));
   show('nodes', make('thead', {}, make('tr', {}, ...names.map(name => make('th', { scope: 'col', class: numbers.includes(name) ? 'number' : '' }, name)))), make('tbody', {}, ...body));
@@ -185,13 +186,13 @@ function showRuns(data) {
   panel.replaceChildren(...data.locks.map(lock => {
     const run = data.runs.find(row => row.id === lock.run_id) || { status: 'running', steps: [], message: '' };
     const live = lock.live || run.status === 'held';
-    const word = live ? run.status : 'silent for ' + age(lock.heartbeat_age_seconds);
+    const word = run.status === 'held' ? 'waiting for operator' : live ? run.status : 'no heartbeat for ' + age(lock.heartbeat_age_seconds);
     return make('div', { 'data-run': lock.run_id },
       make('div', { class: 'line' }, make('span', { class: 'badge ' + (live ? moods[run.status] ?? '' : 'bad') }, word.replace('_', ' ')),
         make('b', {}, 'Runbook ' + lock.runbook + (lock.node ? ' on ' + lock.node : '')),
         make('span', { class: 'soft' }, 'by ' + lock.holder + ' · began ' + clock(lock.started_at) + ' · ' + lock.run_id)),
       make('ol', { class: 'steps' }, ...run.steps.map(step => make('li', {}, step)), run.step ? make('li', { class: 'now' }, run.step) : null),
-      make('p', { class: 'soft' }, live ? run.message || '' : 'its program does not answer: continue it with `runbook resume`, or pgbastion runbook unlock ' + lock.run_id));
+      make('p', { class: 'soft' }, live ? run.message || '' : 'its process is gone: continue it with pgbastion runbook resume, or release the lock with pgbastion runbook unlock ' + lock.run_id));
   }));
   const ended = data.runs.filter(row => !data.locks.some(lock => lock.run_id === row.id));
   byId('runs-panel').hidden = ended.length === 0;

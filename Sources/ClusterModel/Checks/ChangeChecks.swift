@@ -10,7 +10,7 @@ package struct ChangeChecks: Sendable {
     package func reviewSwitchover(_ review: inout ChangeReview, target: NodeName?, maxLagBytes: UInt64?, maxTransactionSeconds: Double?) {
         if let refusal = standbyRefusal { return review.ask("one_primary", refusal) }
         guard let serving = facts.primary, serving.phase == .serving, let primary = facts.node(named: serving.name) else {
-            return review.ask("one_primary", false, or: "no primary serves now", "see `pgbastion status`; a failover may be what is needed")
+            return review.ask("one_primary", false, or: "there is no running primary", "see `pgbastion status`; you may need a failover")
         }
         review.ask("no_operation_in_progress", facts.operation?.isSettling == false ? operationInProgress : nil)
         guard let target else { return review.ask("node.is_replica", false, or: "no replica can take over", "see `pgbastion status`") }
@@ -78,10 +78,10 @@ package struct ChangeChecks: Sendable {
         }
         if let silence = node.reportObjection { return silence }
         if let reason = assessment.unfitReason {
-            return .refusal("node.healthy", "node \"\(name)\" refuses to lead: \(reason)", "see `pgbastion doctor`")
+            return .refusal("node.healthy", "node \"\(name)\" refuses promotion: \(reason)", "see `pgbastion doctor`")
         }
         guard assessment.suspended else { return nil }
-        return .refusal("node.healthy", "the postmaster of node \"\(name)\" was stopped by a signal", "let it go on there: kill -CONT PID")
+        return .refusal("node.healthy", "the postmaster of node \"\(name)\" was stopped by a signal", "resume it there: kill -CONT PID")
     }
 
     // MARK: Changes of one node
@@ -110,7 +110,7 @@ package struct ChangeChecks: Sendable {
     package func reviewReinitialization(_ review: inout ChangeReview, node: ClusterFacts.Node) {
         let witness: BastionError = .refusal("node.not_primary", "node \"\(node.name)\" is a witness and has no PostgreSQL")
         review.ask("node.not_primary", node.isWitness ? witness : primaryObjection(to: node.name))
-        review.ask("node.healthy", facts.primary?.phase == .serving || facts.upstream != nil, or: "no primary serves as a source")
+        review.ask("node.healthy", facts.primary?.phase == .serving || facts.upstream != nil, or: "there is no primary to copy from")
         review.ask("no_operation_in_progress", node.jobObjection)
         reviewReplicasLeft(&review, without: node.name)
     }
@@ -213,7 +213,7 @@ extension ClusterFacts.Node {
     package var baseBackupObjection: BastionError? {
         guard isBaseBackupRunning else { return nil }
         return .refusal(
-            "no_base_backup", "a base backup is running on the primary", "wait for it; the change would end it", overridable: true)
+            "no_base_backup", "a base backup is running on the primary", "wait for it; the change would abort it", overridable: true)
     }
 
     package var jobObjection: BastionError? {

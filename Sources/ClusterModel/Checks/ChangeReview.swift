@@ -48,7 +48,7 @@ extension BastionError {
     package static func refusal(_ id: String, _ message: String, _ hint: String? = nil, overridable: Bool = false) -> BastionError {
         BastionError(
             .preconditionFailed, "refused: \(message)", detail: "check \(id). Nothing was changed",
-            hint: overridable ? "\(hint.map { "\($0), or " } ?? "")pass it with `--override \(id)`" : hint,
+            hint: overridable ? "\(hint.map { "\($0), or " } ?? "")skip the check with `--override \(id)`" : hint,
             checks: [FailedCheck(id: id, actual: message, overridable: overridable)])
     }
 }

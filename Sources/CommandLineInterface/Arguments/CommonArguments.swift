@@ -10,14 +10,14 @@ enum CommonArguments {
     static let output = ParameterDefinition.common(
         "output", .choice, "output format", short: "o", defaultText: "table", choices: outputFormats, value: "FORMAT",
         variable: "PGBASTION_OUTPUT")
-    static let quiet = ParameterDefinition.common("quiet", .flag, "no progress and no notes", short: "q")
+    static let quiet = ParameterDefinition.common("quiet", .flag, "suppress progress and notes", short: "q")
 
     /// On every command.
     private static let everywhere: [ParameterDefinition] = [
         config, output, quiet,
         .common("verbose", .flag, "more detail on standard error", short: "v"),
         .common("json_log", .flag, "standard error as JSON lines"),
-        .common("color", .choice, "colours for states", defaultText: "auto", choices: ["auto", "always", "never"], value: "WHEN"),
+        .common("color", .choice, "when to use color", defaultText: "auto", choices: ["auto", "always", "never"], value: "WHEN"),
         .common("no_color", .flag, "as --color never"),
         .common("no_input", .flag, "never prompt", variable: "PGBASTION_NO_INPUT"),
     ]
@@ -32,10 +32,10 @@ enum CommonArguments {
         .common("cert", .text, "client certificate", value: "FILE", variable: "PGBASTION_CERT"),
         .common("key", .text, "key of the client certificate", value: "FILE", variable: "PGBASTION_KEY"),
         .common("insecure", .flag, "do not verify the certificate of the API"),
-        .common("no_forward", .flag, "answer from the contacted node, do not forward to the leader"),
+        .common("no_forward", .flag, "answer from the contacted node, do not forward to the Raft leader"),
     ]
     private static let everyOperation: [ParameterDefinition] = [
-        .common("timeout", .duration, "deadline of the command", value: "DURATION", variable: "PGBASTION_TIMEOUT"),
+        .common("timeout", .duration, "time limit of the command", value: "DURATION", variable: "PGBASTION_TIMEOUT"),
         .common("request_id", .text, "sent as X-Request-ID", defaultText: "random", value: "ID"),
     ]
     private static let reads: [ParameterDefinition] = [
@@ -43,22 +43,22 @@ enum CommonArguments {
         .common("filter", .textList, "only rows that match; may be repeated", value: "PATH=VALUE"),
     ]
     private static let changes: [ParameterDefinition] = [
-        .common("dry_run", .flag, "check and print the plan, change nothing"),
+        .common("dry_run", .flag, "run the checks and print the steps; change nothing"),
         .common("wait", .flag, "wait for the outcome (the default)"),
         .common("no_wait", .flag, "return when the operation was accepted"),
-        .common("reason", .text, "why; kept in the audit log", value: "TEXT"),
+        .common("reason", .text, "reason to record in the audit log", value: "TEXT"),
         .common("override", .textList, "proceed even if this check fails; confirmed like a destructive command", value: "CHECK"),
     ]
     private static let dryRun = changes[0]
-    private static let yes = ParameterDefinition.common("yes", .flag, "skip the question, if there is one to answer with y", short: "y")
-    private static let confirm = ParameterDefinition.common("confirm", .text, "the name to type, given without a terminal", value: "NAME")
+    private static let yes = ParameterDefinition.common("yes", .flag, "skip the y/N confirmation", short: "y")
+    private static let confirm = ParameterDefinition.common("confirm", .text, "the name that confirms a destructive command", value: "NAME")
     /// Another command by an option of this one: what stands beside it is read as that command takes it.
     static let history = ParameterDefinition.common(
         "history", .flag, "the last hours as charts; takes the options of `pgbastion status-history`")
     static let watched = ["status", "status-history"]
     private static let watching: [ParameterDefinition] = [
-        .common("watch", .flag, "repaint until interrupted"),
-        .common("interval", .duration, "time between two repaints", defaultText: "2s", value: "DURATION"),
+        .common("watch", .flag, "refresh until interrupted"),
+        .common("interval", .duration, "time between refreshes", defaultText: "2s", value: "DURATION"),
     ]
 
     /// What an operation takes beside its own parameters, which take precedence over common options of the same name.

@@ -23,11 +23,11 @@ package struct LocalTime: Sendable {
         // Clocks are put forward or back at most once in two days.
         let found = Set([shown - offset(shown - 86_400), shown - offset(shown + 86_400)]).filter { $0 + offset($0) == shown }.sorted()
         guard let only = found.first else {
-            throw BastionError(.usage, "\(text) does not exist here: the clocks are put forward. Give another time, or one with its zone.")
+            throw BastionError(.usage, "\(text) is skipped by daylight saving time. Give another time, or add a time zone.")
         }
         guard found.count == 1 else {
             let readings = found.map(written).joined(separator: " or ")
-            throw BastionError(.usage, "\(text) comes twice here: the clocks are put back. Write \(readings).")
+            throw BastionError(.usage, "\(text) is ambiguous because of daylight saving time. Write \(readings).")
         }
         return written(only)
     }

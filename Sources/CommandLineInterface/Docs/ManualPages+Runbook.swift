@@ -8,7 +8,7 @@ extension ManualPages {
             RoffText.title("pgbastion-runbook", 5), RoffText.section("NAME"),
             RoffText.body("pgbastion-runbook - a procedure for a PostgreSQL cluster, as data"), RoffText.section("DESCRIPTION"),
             RoffText.paragraph(
-                "A runbook says what must hold before, which steps to take, what must hold after, and the way back. pgbastion runbook "
+                "A runbook says what must hold before, which steps to take, what must hold after, and how to roll back. pgbastion runbook "
                     + "checks it without a cluster, shows what it would do, runs it with a journal that survives a crash, and tests it. "
                     + "Steps are the operations of the command line, with the same checks: a runbook can add checks, never remove one. "
                     + "They run in order; there is no shell."),
@@ -56,27 +56,27 @@ extension ManualPages {
         ("timeout", "of the whole run without always. Default: 1h"),
         ("on_failure", choices(FailurePolicy.allCases) + ". Default: abort; a step can have its own"),
         ("preconditions, postconditions", "what must hold before the first step and after the last, see CONDITION ENTRIES"),
-        ("steps", "at least one, see STEPS"), ("always", "run steps that are carried out at the end in every case"),
+        ("steps", "at least one, see STEPS"), ("always", "run steps that are always executed at the end"),
     ]
     private static let parameters = [
         ("name, type", "required; the type is one of " + choices(RunbookParameter.Kind.allCases)),
-        ("required, default", "required: true, or what is taken when none is given"),
+        ("required, default", "required: true, or the value to use when none is given"),
         ("prompt", "how the operator is asked"), ("where", "which nodes fit, for node and nodes: { role: { equals: replica } }"),
         ("values", "the values of an enum"), ("min, max", "of integer, duration and bytes"), ("glob", "what a string must look like"),
     ]
     private static let entries = [
         ("check, with", "a named check and its arguments; or instead of both:"), ("that", "a condition"),
         ("id", "for --override and tests. Default: the check's name"), ("level", "block or warn. Default: block"),
-        ("message, hint", "what is said when it does not hold"),
+        ("message, hint", "shown when it fails"),
         ("overridable", "true: --override ID passes it, after a typed confirmation; preconditions only. Default: false"),
-        ("recheck", "looked at again by pgbastion runbook resume. Default: true"),
+        ("recheck", "evaluated again by pgbastion runbook resume. Default: true"),
     ]
     private static let commonKeys = [
         ("id", "unique in the file; required"), ("title", "for people"), ("when", "a condition; the step is skipped when it is false"),
         ("skip_if", "a condition; the step counts as done when it is true"), ("timeout", "of the step. Default: of the kind"),
         ("retry", "{ attempts: 1, delay: 5s, on: [...] }; on takes " + choices(RetryPolicy.Reason.allCases)),
         ("expect", "a condition on fresh state after the step"),
-        ("undo", "auto: the operation's own way back; none; or { run: OPERATION, with: {...} }. Default: auto where there is one"),
+        ("undo", "auto: the inverse operation; none; or { run: OPERATION, with: {...} }. Default: auto where there is one"),
         ("on_failure", "as at the top"), ("point_of_no_return", "true: a rollback stops here. Default: false"),
         ("context", "a context of the client: the step and its conditions are about that cluster"),
     ]
@@ -93,7 +93,7 @@ extension ManualPages {
         ("confirm: { message, type }", "asks y/N, or for the text of type"),
         (
             "manual: { instructions, exec, remote, done_when, timeout, simulate, sandbox }",
-            "work of a person: waits for done_when, or for pgbastion runbook resume RUN --ack ID. With --ssh, the machine.* "
+            "a manual step: waits for done_when, or for pgbastion runbook resume RUN --ack ID. With --ssh, the machine.* "
                 + "operations in remote do the work instead"
         ),
         (
@@ -105,14 +105,15 @@ extension ManualPages {
     private static let references = [
         "${params.NAME}, ${vars.NAME}, ${steps.ID.FIELD}, ${state.PATH}, ${run.id}, ${run.ssh}, and the variable of a for_each. "
             + "They are filled in "
-            + "after the file was understood: a value never becomes syntax. $${ is a literal ${.",
+            + "after parsing: a value never becomes syntax. $${ is a literal ${.",
         "state is the document at the moment of use; in vars it is the one at the start.",
     ]
     private static let conditions = [
         "{ path: PATH, OPERATOR: VALUE }, { value: REFERENCE, OPERATOR: VALUE }, { check: NAME, with: {...} }, { all: [...] }, "
             + "{ any: [...] }, { not: CONDITION }. Paths lead into the state document (pgbastion state schema): nodes[name=node2].lag_bytes, "
             + "nodes[*].version.",
-        "What is not known is neither true nor false, and never passes: preconditions fail, waits go on. every over an empty list is false.",
+        "What is not known is neither true nor false, and never passes: preconditions fail, waits continue. "
+            + "every over an empty list is false.",
     ]
     /// One explanation per operator: a new one does not compile without.
     private static let operators: [(String, String)] = Operator.allCases.map { op in

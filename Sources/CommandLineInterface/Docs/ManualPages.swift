@@ -50,7 +50,7 @@ struct ManualPages: Sendable {
         ("/etc/pgbastion/pgbastion.yaml", "configuration of daemon and client, pgbastion.yaml(5)"),
         ("/run/pgbastion/api.sock", "the API for users of this machine"),
         ("/var/lib/pgbastion/raft", "consensus state: members, log, snapshots"),
-        ("$XDG_CONFIG_HOME/pgbastion/contexts.yaml", "clusters with names, see pgbastion-context-add(8)"),
+        ("$XDG_CONFIG_HOME/pgbastion/contexts.yaml", "saved contexts, see pgbastion-context-add(8)"),
         ("$XDG_CACHE_HOME/pgbastion/", "names for completion in the shell, at most 24 hours old"),
     ]
 
@@ -113,7 +113,7 @@ struct ManualPages: Sendable {
             RoffText.title("pgbastion.yaml", 5), RoffText.section("NAME"),
             RoffText.body("pgbastion.yaml - configuration of a pgbastion node"), RoffText.section("DESCRIPTION"),
             RoffText.paragraph(
-                "One YAML file per node, /etc/pgbastion/pgbastion.yaml; PGBASTION_CONFIG names another one. Comments may stand "
+                "One YAML file per node, /etc/pgbastion/pgbastion.yaml; PGBASTION_CONFIG names another one. Comments may appear "
                     + "anywhere, keys in any order, sections may be absent. Unknown and duplicate keys, anchors and tags are "
                     + "errors; all errors are reported at once, with line and column. Check a file with pgbastion config "
                     + "validate, print what is in effect with pgbastion config show."),

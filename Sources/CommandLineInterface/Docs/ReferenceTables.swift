@@ -7,8 +7,8 @@ extension MarkdownReference {
             note, "# Rules",
             "The ids in decisions, log lines, refusals and the source; `pgbastion explain --rule LE3` says the same. How they work "
                 + "together: [protocol](../protocol.md).",
-            table("Rule", "Meaning", rows(RuleTable.decisive)), "## Without a part in decisions",
-            "What configuration, API, monitoring, procedures and backups keep to. Tests and some commands name these ids.",
+            table("Rule", "Meaning", rows(RuleTable.decisive)), "## Other rules",
+            "Rules for configuration, API, monitoring, procedures and backups. Tests and some commands name these ids.",
             table("Rule", "Meaning", rows(RuleTable.further)),
         ].joined(separator: "\n\n") + "\n"
     }

@@ -64,7 +64,7 @@ enum HelpText {
         let subject = entry.definition.name == "node.reset" ? "node" : "cluster"
         return switch risk {
         case .reads: "changes nothing"
-        case .reversible: "changes the cluster, can be undone; asks nothing"
+        case .reversible: "changes the cluster reversibly; needs no confirmation"
         case .disruptive: "interrupts service or a node; asks y/N, --yes skips the question"
         case .destructive: "can lose data; asks for the \(subject)'s name, --confirm NAME gives it"
         }

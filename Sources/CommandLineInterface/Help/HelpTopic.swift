@@ -27,12 +27,12 @@ enum HelpTopic: String, CaseIterable {
 
     /// The meaning of each exit status, in order.
     static let exitStatuses: [(status: Int32, name: String, meaning: String)] = [
-        (0, "ok", "done, or already so"),
+        (0, "ok", "done, or nothing to do"),
         (1, "failed", "failed; nothing changed or fully rolled back"),
         (2, "findings", "a check, verification or plan found problems"),
         (3, "refused", "a precondition or the confirmation said no"),
         (4, "auth", "not authenticated or not allowed"),
-        (5, "unavailable", "no endpoint, leader or quorum; retrying may help"),
+        (5, "unavailable", "no endpoint, Raft leader or quorum; retrying may help"),
         (6, "timeout", "deadline passed, outcome unknown or still running"),
         (7, "incomplete", "past the point of no return, a follow-up failed"),
         (8, "locked", "an operation, runbook or repository lock is held"),
@@ -43,7 +43,7 @@ enum HelpTopic: String, CaseIterable {
         (70, "internal", "a defect in pgbastion"),
         (74, "io", "disk full, write or fsync failed"),
         (78, "config", "configuration file invalid"),
-        (130, "interrupted", "SIGINT; an operation that was started goes on"),
+        (130, "interrupted", "SIGINT; a started operation continues"),
         (143, "terminated", "SIGTERM"),
     ]
 
@@ -70,10 +70,10 @@ enum HelpTopic: String, CaseIterable {
         ("PGBASTION_INVARIANT_LOG", "for tests: daemon and guard check invariants, and append violations to this file"),
         ("NO_COLOR, CLICOLOR_FORCE, TERM", "colours: none, in every case, none when dumb; --color has precedence"),
         ("PAGER", "shows the output of help on a terminal"),
-        ("XDG_CONFIG_HOME", "its pgbastion/contexts.yaml has the clusters with names; default ~/.config"),
+        ("XDG_CONFIG_HOME", "its pgbastion/contexts.yaml holds the contexts; default ~/.config"),
         ("XDG_CACHE_HOME", "its pgbastion/ has names for completion in the shell; default ~/.cache"),
-        ("SUDO_USER", "who became root: kept in the audit log"),
-        ("SOURCE_DATE_EPOCH", "time of the members of an archive"),
+        ("SUDO_USER", "the user who ran sudo; recorded in the audit log"),
+        ("SOURCE_DATE_EPOCH", "modification time of the files in a backup"),
         ("NOTIFY_SOCKET, WATCHDOG_USEC, JOURNAL_STREAM", "set by systemd for the daemon"),
     ]
 
@@ -122,7 +122,7 @@ enum HelpTopic: String, CaseIterable {
         paused          automatic failover is paused
         resumed         automatic failover is on
 
-        ,node=NODE behind a condition narrows it to one node:
+        ,node=NODE after a condition restricts it to one node:
         pgbastion wait healthy,node=node2 version=1.3.0,node=node2 --stable-for 10s
         """
 }

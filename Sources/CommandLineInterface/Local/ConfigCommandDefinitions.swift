@@ -5,7 +5,7 @@ import Operations
 extension OperationDefinition {
     package static let configValidate = OperationDefinition.local(
         "config.validate", "check a configuration file",
-        discussion: "Prints all errors with line and column, then warnings. Ends with 78 when there are errors.",
+        discussion: "Prints all errors with line and column, then warnings. Exits with status 78 on errors.",
         parameters: [
             ParameterDefinition(name: "file", kind: .text, help: "file to check instead of --config", position: 0)
         ],
@@ -14,7 +14,7 @@ extension OperationDefinition {
     package static let configShow = OperationDefinition.local(
         "config.show", "print the configuration file, secrets redacted",
         parameters: [
-            ParameterDefinition(name: "effective", kind: .flag, help: "also every key that has its default"),
+            ParameterDefinition(name: "effective", kind: .flag, help: "include keys that have their default"),
             ParameterDefinition(name: "origins", kind: .flag, help: "where each value comes from: file and line, another key, default"),
         ],
         examples: ["pgbastion config show", "pgbastion config show --effective --origins"], errorCodes: [.invalidConfiguration])

@@ -22,12 +22,12 @@ package struct DocsCommand: TreeCommand {
 
     package let definition = OperationDefinition.local(
         "docs", "write the reference: manual pages, Markdown, OpenAPI, JSON Schemas",
-        discussion: "Without --out a single document is printed, and of several the names.",
+        discussion: "Without --out, prints the document, or the file names if there are several.",
         parameters: [
             ParameterDefinition(
                 name: "form", kind: .choice, help: "what to write", isRequired: true, position: 0,
                 choices: Form.allCases.map(\.rawValue)),
-            ParameterDefinition(name: "out", kind: .text, help: "folder to write to; it is made when it is not there"),
+            ParameterDefinition(name: "out", kind: .text, help: "directory to write to; created if missing"),
         ],
         examples: ["pgbastion docs man --out /usr/local/share/man/man8", "pgbastion docs schemas --out schemas"],
         errorCodes: [.io])

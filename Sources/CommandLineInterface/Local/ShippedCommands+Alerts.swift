@@ -15,6 +15,6 @@ extension OperationDefinition {
 
     package static let alertsTest = OperationDefinition.local(
         "alerts.test", "test the alert rules against recorded series",
-        discussion: "With promtool, which must be installed. Ends with 1 when a rule does not fire as it should.",
+        discussion: "Requires promtool. Exits with status 1 if a rule does not fire as expected.",
         examples: ["pgbastion alerts test"], errorCodes: [.notFound, .failed, .io])
 }

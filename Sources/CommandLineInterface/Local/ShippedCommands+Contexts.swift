@@ -22,10 +22,10 @@ extension OperationDefinition {
         "context.add", "save a cluster's address as a context",
         discussion:
             "Kept in $XDG_CONFIG_HOME/pgbastion/contexts.yaml. In a protected context every command that interrupts or\n"
-            + "destroys something asks for the typed name of the cluster.\n\n"
-            + "Members behind https:// addresses show who signed their certificate. An authority that this machine does not\n"
-            + "know is kept with the context when you say that it is the right one; `pgbastion doctor security` on a member\n"
-            + "tells its fingerprint. No token is sent for that.",
+            + "destroys something asks you to type the cluster name.\n\n"
+            + "For https:// addresses, the members' CA certificate is fetched without sending the API token. If this machine\n"
+            + "does not trust that CA, it is stored in the context once you confirm its fingerprint, which\n"
+            + "`pgbastion doctor security` shows on a member.",
         parameters: [
             ParameterDefinition(name: "name", kind: .text, help: "name", isRequired: true, position: 0),
             ParameterDefinition(
@@ -34,14 +34,14 @@ extension OperationDefinition {
             ParameterDefinition(name: "ca", kind: .text, help: "file with the certificate authority of the API"),
             ParameterDefinition(
                 name: "fingerprint", kind: .textList,
-                help: "SHA-256 of the authority to believe, instead of the question; may be repeated"),
+                help: "SHA-256 of the CA to trust without a prompt; may be repeated"),
             ParameterDefinition(
-                name: "yes", kind: .flag, help: "ask nothing; an unknown authority then needs --fingerprint or --ca"),
+                name: "yes", kind: .flag, help: "do not prompt; an unknown CA then needs --fingerprint or --ca"),
             ParameterDefinition(name: "token_file", kind: .text, help: "file with the API token"),
             ParameterDefinition(
                 name: "default_output", kind: .choice, help: "output format without -o",
                 choices: OutputFormat.allCases.map(\.rawValue)),
-            ParameterDefinition(name: "protected", kind: .flag, help: "ask for the typed name of the cluster"),
+            ParameterDefinition(name: "protected", kind: .flag, help: "require typing the cluster name"),
         ],
         examples: [
             "pgbastion context add prod --addr https://10.0.1.1:8080 --addr https://10.0.1.2:8080 "

@@ -7,16 +7,17 @@ extension OperationDefinition {
         var definition = OperationDefinition.local(
             "support-bundle", "put status, doctor, logs and redacted configuration into one archive",
             discussion: """
-                For whoever helps you. Answers of the cluster, the log lines of every node, the journal of this machine, the
-                configuration. Without a daemon it takes what this machine knows; `manifest.json` in the archive names what is
-                missing, with the reason. Passwords and tokens are replaced by !redacted wherever they stand. PostgreSQL's data
-                and log are never included. The file is new and has mode 0600.
+                Collects the cluster's status and diagnostics, every node's recent log lines, the local journal and the configuration.
+                Without a daemon, it collects what is available locally; `manifest.json` lists what is missing, and why.
+
+                Passwords and API tokens are redacted. PostgreSQL's data and log are never included. The file is created with mode
+                0600.
                 """,
             parameters: [
                 ParameterDefinition(
                     name: "out", kind: .text, help: "file to write, or a directory for pgbastion-support-NODE-TIME.tar.gz",
                     defaultText: ".", example: "/tmp"),
-                ParameterDefinition(name: "no_redact", kind: .flag, help: "leave passwords and tokens of the configuration in it"),
+                ParameterDefinition(name: "no_redact", kind: .flag, help: "do not redact passwords and API tokens"),
             ],
             examples: ["pgbastion support-bundle", "pgbastion support-bundle --out /tmp"], risk: .reads, errorCodes: [.io],
             isConnected: true)

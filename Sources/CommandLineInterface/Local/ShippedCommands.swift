@@ -15,12 +15,12 @@ extension OperationDefinition {
     package static let serve = OperationDefinition.local(
         "serve", "run the daemon in the foreground",
         discussion:
-            "Tells systemd when it is ready. Ends with 78 when the configuration is invalid, with 3 when another\n"
+            "Notifies systemd when ready. Exits with status 78 if the configuration is invalid, and 3 if another\n"
             + "daemon holds the data directory.",
         examples: ["pgbastion serve", "pgbastion serve --config /etc/pgbastion/pgbastion.yaml"], aliases: ["start"])
 
     package static let sandboxStart = OperationDefinition.local(
-        "sandbox.start", "start a real cluster on this machine for trying things",
+        "sandbox.start", "start a disposable cluster on this machine",
         discussion: "A daemon and a PostgreSQL per node on loopback, in a temporary directory. Ctrl-C stops it.",
         parameters: [
             ParameterDefinition(name: "nodes", kind: .integer, help: "number of nodes", defaultText: "3"),
@@ -39,7 +39,7 @@ extension OperationDefinition {
 
     package static let sandboxKill = OperationDefinition.local(
         "sandbox.kill", "kill a process of a sandbox node, or the whole node",
-        discussion: "With SIGKILL. The daemon's place is taken again by `sandbox start`.",
+        discussion: "Sends SIGKILL. `sandbox start` restarts a killed daemon.",
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "node", isRequired: true, position: 0),
             ParameterDefinition(
@@ -56,7 +56,7 @@ extension OperationDefinition {
             ParameterDefinition(
                 name: "process", kind: .choice, help: "what to freeze", defaultText: "daemon",
                 choices: ["daemon", "guard", "postmaster"]),
-            ParameterDefinition(name: "thaw", kind: .flag, help: "let it go on"),
+            ParameterDefinition(name: "thaw", kind: .flag, help: "resume the process"),
             sandboxDirectory,
         ],
         examples: ["pgbastion sandbox freeze node1", "pgbastion sandbox freeze node1 --thaw"])
@@ -68,7 +68,7 @@ extension OperationDefinition {
 
     package static let sandboxMeasure = OperationDefinition.local(
         "sandbox.measure", "measure write downtime for each kind of failure",
-        discussion: "Medians over several rounds on a real cluster of three nodes; ends with 1 when one is over its limit.",
+        discussion: "Medians over several rounds on a real cluster of three nodes; exits with status 1 if one exceeds its limit.",
         parameters: [ParameterDefinition(name: "rounds", kind: .integer, help: "rounds", defaultText: "5")] + sandboxPrograms,
         examples: ["pgbastion sandbox measure --rounds 5"])
 

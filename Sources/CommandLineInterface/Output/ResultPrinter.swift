@@ -106,7 +106,7 @@ struct ResultPrinter: Sendable {
     private func show(failure: BastionError, of envelope: OperationEnvelope) -> Int32 {
         let error = BastionError(
             .internal, "cannot read the daemon's answer", detail: failure.description,
-            hint: "compare the versions with `pgbastion version --cluster`; `-o json` prints the answer as it came")
+            hint: "compare the versions with `pgbastion version --cluster`; `-o json` prints the raw response")
         switch format {
         case .json: terminal.say(envelope.json)
         case .jsonl: terminal.say(JSONLine.result(envelope))

@@ -76,7 +76,7 @@ struct Confirmation: Sendable {
             return true
         }
         terminal.note(Self.withoutVerdict(plan.summary))
-        terminal.writeError("Type the name of the \(plan.subject) to go on: ")
+        terminal.writeError("Type the name of the \(plan.subject) to continue: ")
         guard terminal.readLine() == name else { throw notConfirmed("the name typed is not that of the \(plan.subject)") }
         return true
     }

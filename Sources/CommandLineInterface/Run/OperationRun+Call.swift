@@ -6,7 +6,7 @@ extension OperationRun {
     static func fields(_ arguments: ParsedArguments) throws(BastionError) -> [FieldPath] {
         var fields: [FieldPath] = []
         for text in (arguments.text("fields") ?? "").split(separator: ",") {
-            guard let path = FieldPath(String(text)) else { throw BastionError(.usage, "'\(text)' is no path for --fields.") }
+            guard let path = FieldPath(String(text)) else { throw BastionError(.usage, "'\(text)' is not a valid path for --fields.") }
             fields.append(path)
         }
         return fields
@@ -29,7 +29,7 @@ extension OperationRun {
         _ definition: OperationDefinition, _ arguments: ParsedArguments, _ terminal: Terminal
     ) throws(BastionError) -> OperationCall {
         if arguments.flag("wait"), arguments.flag("no_wait") {
-            throw BastionError(.usage, "--wait and --no-wait exclude each other.")
+            throw BastionError(.usage, "--wait and --no-wait cannot be combined.")
         }
         guard let requestID = RequestID(arguments.text("request_id") ?? terminal.randomID()) else {
             throw BastionError(.usage, "--request-id must be 1 to 128 letters, digits, dots, hyphens and underscores.")
@@ -38,7 +38,7 @@ extension OperationRun {
         if let stranger = overrides.first(where: { !known.contains($0) }) {
             throw BastionError(
                 .usage,
-                "'\(stranger)' is no check of 'pgbastion \(definition.words.joined(separator: " "))' that can be overridden; "
+                "'\(stranger)' is not a check of 'pgbastion \(definition.words.joined(separator: " "))' that can be overridden; "
                     + "\(NameSuggestion.hint(for: stranger, among: known)).")
         }
         let isChange = definition.risk != .reads

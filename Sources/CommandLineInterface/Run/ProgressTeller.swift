@@ -59,7 +59,7 @@ struct ProgressTeller: Sendable {
 
     private func detached(_ operationID: String?) -> BastionError {
         terminal.interrupted(
-            "detached; the operation goes on in the cluster",
+            "detached; the operation continues in the cluster",
             hint: operationID.map { "follow it with `pgbastion op wait \($0)`" }
                 ?? "find it with `pgbastion op list`", operationID: operationID)
     }

@@ -15,8 +15,8 @@ extension OperationDefinition {
     package static let runbookList = OperationDefinition.local(
         "runbook.list", "list the available runbooks",
         discussion: """
-            Looks into --dir, /etc/pgbastion/runbooks.d, the directory of the shipped ones, and runbooks/ where the command is
-            run. The first file of a name wins; one that hides another is marked.
+            Searches --dir, /etc/pgbastion/runbooks.d, the shipped runbooks, and runbooks/ in the current directory. The first
+            file of a name wins, and is marked if it hides another.
             """,
         parameters: [runbookDirectory], examples: ["pgbastion runbook list", "pgbastion runbooks"], aliases: ["runbook", "runbooks"],
         risk: .reads)
@@ -32,14 +32,13 @@ extension OperationDefinition {
     package static let runbookLint = OperationDefinition.local(
         "runbook.lint", "check runbooks for errors",
         discussion: """
-            Everything that can be known without a cluster, with line and column. Ends with 65 when there are errors; with
-            --strict with 2 when there are only warnings. Without FILE every runbook that can be found is checked. Files NAME.test.yaml
-            are read as scenario tests.
+            Checks everything that needs no cluster, and reports line and column. Exits with status 65 on errors, and with --strict, 2
+            on warnings. Without FILE, all runbooks are checked. Files named NAME.test.yaml are read as scenario tests.
             """,
         parameters: [
             ParameterDefinition(
-                name: "files", kind: .textList, help: "files to check, or folders", position: 0, example: "runbooks/switchover.yaml"),
-            ParameterDefinition(name: "strict", kind: .flag, help: "warnings count as well"),
+                name: "files", kind: .textList, help: "files or directories to check", position: 0, example: "runbooks/switchover.yaml"),
+            ParameterDefinition(name: "strict", kind: .flag, help: "fail on warnings too"),
             ParameterDefinition(name: "guide", kind: .text, help: "operations guide whose anchors metadata.guide must name"),
             runbookDirectory,
         ],
@@ -51,7 +50,7 @@ extension OperationDefinition {
         discussion: "Draft 2020-12, for editors. `runbook lint` checks more.", examples: ["pgbastion runbook schema > runbook.schema.json"])
 
     package static let stateDiff = OperationDefinition.local(
-        "state.diff", "show what is different between two state documents",
+        "state.diff", "compare two state documents",
         parameters: [
             ParameterDefinition(
                 name: "before", kind: .text, help: "file, or builtin:NAME", isRequired: true, position: 0, example: "builtin:healthy-3"),

@@ -47,7 +47,7 @@ struct RunbookListCommand: LocalCommand {
                 ? "no runbooks were found in \(sources.searching(arguments).directories.joined(separator: ", "))" : table.text,
             data: .record([("runbooks", .array(rows))]), names: library.entries.map(\.name))
         outcome.warnings = library.entries.flatMap { entry in entry.hides.map { "\(entry.file.path) hides \($0)" } }
-        outcome.warnings += library.passedOver.map { "\($0) is not read: the name of a runbook's file ends with .yaml" }
+        outcome.warnings += library.passedOver.map { "\($0) is not read: a runbook's file name must end in .yaml" }
         return outcome
     }
 
@@ -134,7 +134,7 @@ struct RunbookLintCommand: LocalCommand {
         let found = names.sorted().filter { $0.hasSuffix(".yaml") }
         guard !found.isEmpty else {
             throw BastionError(
-                .notFound, "there is no runbook in \"\(path)\"", hint: "the name of a runbook's file ends with .yaml")
+                .notFound, "there is no runbook in \"\(path)\"", hint: "a runbook's file name must end in .yaml")
         }
         return found.map { path.hasSuffix("/") ? path + $0 : "\(path)/\($0)" }
     }
@@ -216,12 +216,12 @@ package enum StateSource {
     }
 
     private static func check(_ document: JSONValue, _ name: String) throws(BastionError) {
-        guard document["format"]?.string == "pgbastion-state" else { throw BastionError(.invalidData, "\(name) is no state document") }
+        guard document["format"]?.string == "pgbastion-state" else { throw BastionError(.invalidData, "\(name) is not a state document") }
         guard let version = document["format_version"]?.string, version.hasPrefix("1.") else {
             throw BastionError(.invalidData, "\(name) has format version \(document["format_version"]?.string ?? "unknown"); 1 is known")
         }
         do throws(BastionError) { _ = try JSONText.decode(StateDocument.self, from: document.bytes) } catch {
-            throw BastionError(.invalidData, "\(name) is no valid state document: \(error.message)", detail: error.detail)
+            throw BastionError(.invalidData, "\(name) is not a valid state document: \(error.message)", detail: error.detail)
         }
     }
 }

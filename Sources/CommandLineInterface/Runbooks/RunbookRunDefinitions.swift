@@ -56,14 +56,14 @@ extension OperationDefinition {
             """,
         parameters: [
             runbookName, parameters, parameterFile,
-            ParameterDefinition(name: "plan", kind: .text, help: "refuse when this plan no longer fits"),
+            ParameterDefinition(name: "plan", kind: .text, help: "refuse if this saved plan is out of date"),
             ParameterDefinition(name: "dry_run", kind: .flag, help: "as `runbook plan` on the live state"),
             ParameterDefinition(name: "step", kind: .flag, help: "ask before each step"), yes, confirm,
             ParameterDefinition(name: "override", kind: .textList, help: "skip this precondition"),
             ParameterDefinition(name: "from", kind: .text, help: "begin at this step; preconditions still count"),
             ParameterDefinition(name: "only", kind: .text, help: "only this step; preconditions still count"),
             ssh, sshHost, allowExec, failOnFindings, report,
-            ParameterDefinition(name: "sandbox", kind: .flag, help: "on a throw-away cluster"),
+            ParameterDefinition(name: "sandbox", kind: .flag, help: "run on a temporary cluster"),
             ParameterDefinition(name: "keep", kind: .flag, help: "with --sandbox: leave it running"), runbookDirectory,
         ],
         examples: [

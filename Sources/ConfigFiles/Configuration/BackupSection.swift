@@ -60,18 +60,18 @@ extension ConfigurationKey {
 
     static let backupKeys: [ConfigurationKey] = [
         Self("backup.dir", \.backup.directory, .path, "directory", .reload),
-        Self("backup.retention.keep_last", \.backup.retention.last, .integer(counts), "newest good ones kept", .reload),
-        Self("backup.retention.keep_hourly", \.backup.retention.hourly, .integer(counts), "hours with one kept", .reload),
-        Self("backup.retention.keep_daily", \.backup.retention.daily, .integer(counts), "days with one kept", .reload),
-        Self("backup.retention.keep_weekly", \.backup.retention.weekly, .integer(counts), "weeks with one kept", .reload),
-        Self("backup.retention.keep_monthly", \.backup.retention.monthly, .integer(counts), "months with one kept", .reload),
+        Self("backup.retention.keep_last", \.backup.retention.last, .integer(counts), "number of newest backups to keep", .reload),
+        Self("backup.retention.keep_hourly", \.backup.retention.hourly, .integer(counts), "number of hourly backups to keep", .reload),
+        Self("backup.retention.keep_daily", \.backup.retention.daily, .integer(counts), "number of daily backups to keep", .reload),
+        Self("backup.retention.keep_weekly", \.backup.retention.weekly, .integer(counts), "number of weekly backups to keep", .reload),
+        Self("backup.retention.keep_monthly", \.backup.retention.monthly, .integer(counts), "number of monthly backups to keep", .reload),
         Self(
             "backup.retention.keep_within", \.backup.retention.within, .duration(.zero ... .seconds(36_500 * 86400)),
-            "all kept that are this close to the newest good one", .reload),
+            "keep all backups within this time of the newest valid one", .reload),
         Self(
             "backup.retention.min_redundancy", \.backup.retention.minimumRedundancy, .integer(counts),
-            "good ones kept in any case", .reload),
-        Self("backup.max_age", \.backup.maxAge, .duration(times), "alarm when the newest success is older", [.reload, .cluster]),
+            "minimum number of valid backups to keep", .reload),
+        Self("backup.max_age", \.backup.maxAge, .duration(times), "warn if the newest backup is older", [.reload, .cluster]),
         Self("backup.drill_max_age", \.backup.drillMaxAge, .duration(times), "the same for restore drills", .reload),
         Self("backup.require_mount", \.backup.requiresMount, .flag, "refuse a directory on the root file system", .reload),
         Self(
@@ -89,11 +89,11 @@ extension ConfigurationKey {
         Self(
             "backup.identity_file", \.backup.identityFile, .optional(.path), "age private key that decrypts backups", .reload,
             example: "/etc/pgbastion/backup-identity"),
-        Self("backup.include_runbooks", \.backup.includesRunbooks, .flag, "runbooks are saved as well", .reload),
-        Self("backup.lock_wait", \.backup.lockWait, .duration(times), "wait for another backup", .reload),
+        Self("backup.include_runbooks", \.backup.includesRunbooks, .flag, "include site runbooks in backups", .reload),
+        Self("backup.lock_wait", \.backup.lockWait, .duration(times), "how long to wait for another backup", .reload),
         Self("backup.splay", \.backup.splay, .duration(times), "random delay before the start", .reload),
         Self(
-            "backup.ping_url", \.backup.pingURL, .secret, "address told of each run; treated as a secret", .reload,
+            "backup.ping_url", \.backup.pingURL, .secret, "URL to ping after each run; treated as a secret", .reload,
             example: "https://example.org/ping"),
         Self(
             "backup.textfile", \.backup.textfile, .text, "metrics file", .reload,

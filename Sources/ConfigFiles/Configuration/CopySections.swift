@@ -32,20 +32,20 @@ extension ConfigurationKey {
     static let copyKeys: [ConfigurationKey] = [
         Self(
             "postgresql.clone.methods", \.postgresql, \.clone.methods, .methods,
-            "how a replica's data directory is made, in this order; a base backup is the last resort unless the list ends with none",
+            "methods for cloning a replica, tried in order; pg_basebackup is the last resort unless the list ends with none",
             [.reload, .cluster], example: "[pgbackrest, basebackup]"),
         Self(
             "postgresql.bootstrap.method", \.postgresql, \.bootstrap.method, .optional(.method),
-            "the data of a new cluster come from a backup instead of initdb", .reload, example: "pgbackrest"),
+            "restore a new cluster's data from a backup instead of running initdb", .reload, example: "pgbackrest"),
         Self(
             "postgresql.bootstrap.backup", \.postgresql, \.bootstrap.backup, .optional(.backupName),
             "the name of that backup in its repository", .reload, standard: "the one that the method chooses", example: "20260217-020000F"),
         Self(
             "postgresql.bootstrap.recovery_target", \.postgresql, \.bootstrap.target, .recoveryTarget,
-            "up to where its WAL is replayed", .reload),
+            "PITR target", .reload),
         Self(
             "postgresql.bootstrap.recovery_target_timeline", \.postgresql, \.bootstrap.timeline, .timeline,
-            "along which branch, as in PostgreSQL", .reload),
+            "timeline to recover along, as in PostgreSQL", .reload),
         Self(
             "postgresql.bootstrap.recovery_target_inclusive", \.postgresql, \.bootstrap.isInclusive, .flag,
             "false: recovery stops just before the target", .reload),

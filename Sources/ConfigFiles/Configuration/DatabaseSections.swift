@@ -98,7 +98,7 @@ extension ConfigurationKey {
             standard: "postgresql.bin_dir with the new version's number", example: "/usr/lib/postgresql/18/bin"),
         Self(
             "postgresql.connect_dsn", \.postgresql, \.connection, .connection,
-            "how to reach it: keyword or URI form, one host, which may be a socket directory; a password in it is never logged"),
+            "connection string in keyword or URI form, with one host, which may be a socket directory; a password in it is never logged"),
         Self(
             "postgresql.port", \.postgresql, \.port, .port, "port of the server",
             standard: "the one in postgresql.connect_dsn, else 5432, or 5434 when a proxy port is 5432", follows: "postgresql.connect_dsn"),
@@ -106,16 +106,16 @@ extension ConfigurationKey {
             "postgresql.listen_addresses", \.postgresql, \.listenAddresses, .listenAddresses,
             "where the server listens; must include node.address", standard: "all, or node.address if that is a loopback address",
             example: "[\"*\"]"),
-        Self("postgresql.superuser", \.postgresql, \.superuser, .role, "role for control", .cluster),
+        Self("postgresql.superuser", \.postgresql, \.superuser, .role, "superuser role for the daemon's sessions", .cluster),
         Self("postgresql.replication_user", \.postgresql, \.replicationUser, .role, "role for replication", .cluster),
         Self("postgresql.health_interval", \.postgresql, \.healthInterval, .duration(checkTimes), "time between SQL checks", .reload),
-        Self("postgresql.health_timeout", \.postgresql, \.healthTimeout, .duration(checkTimes), "longest time of one check", .reload),
-        Self("postgresql.clone_max_rate", \.postgresql, \.cloneMaxRate, .rate, "bytes per second of a clone"),
+        Self("postgresql.health_timeout", \.postgresql, \.healthTimeout, .duration(checkTimes), "timeout of one health check", .reload),
+        Self("postgresql.clone_max_rate", \.postgresql, \.cloneMaxRate, .rate, "clone rate limit, in bytes per second"),
         Self("postgresql.manage_hba", \.postgresql, \.managesHBA, .flag, "pgbastion keeps its block in pg_hba.conf; false: it only checks"),
         Self(
             "postgresql.permanent_slots", \.postgresql, \.permanentSlots,
             .list(of: "a slot: NAME, or NAME:DATABASE:PLUGIN for a logical one") { PermanentSlot($0) },
-            "replication slots that every new primary gets when it lacks them, and that nobody removes", [.reload, .cluster],
+            "replication slots that are created on every primary and never dropped", [.reload, .cluster],
             example: "[archive, orders:shop:pgoutput]"),
         Self(
             "postgresql.initdb", \.postgresql, \.initdbOptions, .initdbOptions,
@@ -134,14 +134,14 @@ extension ConfigurationKey {
     static let failoverKeys: [ConfigurationKey] = [
         Self(
             "failover.primary_lease", \.failover.primaryLease, .optional(.duration(.seconds(1) ... .seconds(60))),
-            "right of a primary to write without renewal; renewed every tenth of it", [.reload, .cluster],
-            standard: "the one that the cluster has; \(TypedQuantity.text(LeaseTimes.ofNewCluster)) in a new one", example: "3s"),
+            "lease timeout: how long a primary may write without renewal; renewed every tenth of it", [.reload, .cluster],
+            standard: "the cluster's current value; \(TypedQuantity.text(LeaseTimes.ofNewCluster)) in a new one", example: "3s"),
         Self(
             "failover.restart_hold", \.failover.restartHold, .duration(.seconds(1) ... .seconds(600)),
-            "PostgreSQL may run so long without its daemon during a restart of it; at least the lease", [.reload, .cluster]),
+            "how long failover is suppressed while the primary's daemon restarts; at least the lease", [.reload, .cluster]),
         Self(
             "failover.confirmation_period", \.failover.confirmationPeriod, .duration(.zero ... .seconds(3600)),
-            "extra wait after the lease ended before an automatic promotion", [.reload, .cluster]),
+            "extra delay between lease expiry and an automatic promotion", [.reload, .cluster]),
         Self(
             "failover.max_lag_threshold", \.failover.maxLagThreshold, .limit,
             "a replica further behind is not promoted automatically in synchronous mode off; 0 is unlimited", [.reload, .cluster]),
@@ -156,25 +156,25 @@ extension ConfigurationKey {
             "the lease while paused; at least failover.primary_lease", [.reload, .cluster]),
         Self(
             "failover.unresponsive_after", \.failover.unresponsiveAfter, .duration(waits),
-            "failing SQL checks for so long lead to a failover if a complete replica exists; a server that hangs with all its "
-                + "processes, or whose postmaster was stopped by a signal, is left after 4 s", [.reload, .cluster]),
+            "fail over after health checks have failed this long, if a replica has all commits; a server that hangs with all its "
+                + "processes, or whose postmaster was stopped by a signal, is replaced after 4 s", [.reload, .cluster]),
         Self(
             "failover.primary_start_timeout", \.failover.primaryStartTimeout, .duration(waits),
-            "longest start of a primary before another is promoted", [.reload, .cluster]),
+            "how long a primary may take to start before a failover", [.reload, .cluster]),
         Self(
             "failover.promote_timeout", \.failover.promoteTimeout, .duration(waits),
-            "longest promotion without progress", [.reload, .cluster]),
+            "how long a promotion may make no progress", [.reload, .cluster]),
         Self(
             "failover.on_postmaster_crash", \.failover.onPostmasterCrash, .choice,
             "auto: promote a complete replica, else restart; or always one of them", [.reload, .cluster]),
         Self(
             "watchdog.mode", \.watchdog.mode, .choice,
             "a device that resets the machine when the guard cannot stop PostgreSQL in time; automatic: where it can be used; required: "
-                + "without it the node becomes no primary", .cluster),
+                + "without it the node is never promoted", .cluster),
         Self("watchdog.device", \.watchdog.device, .path, "the device; the service user must be able to write to it"),
         Self(
             "watchdog.time_limit", \.watchdog.timeLimit, .duration(.seconds(1) ... .seconds(45)),
-            "the device resets the machine so long after it was last fed; whole seconds, at most three quarters of the lease"),
+            "the device resets the machine this long after the last ping; whole seconds, at most three quarters of the lease"),
         Self(
             "synchronous.mode", \.synchronous.mode, .optional(.choice),
             "quorum degrades after that is committed; strict never degrades, commits wait", .cluster,
@@ -182,14 +182,14 @@ extension ConfigurationKey {
         Self(
             "synchronous.node_count", \.synchronous.nodeCount, .optional(.integer(1...15)),
             "how many replicas confirm each commit; with fewer, quorum waits for those that are left and strict blocks",
-            [.reload, .cluster], standard: "the one that the cluster has; 1 in a new one", example: "1"),
+            [.reload, .cluster], standard: "the cluster's current value; 1 in a new one", example: "1"),
         Self(
             "synchronous.named_standbys", \.synchronous.namesStandbys, .flag,
             "commits wait for the same node_count replicas, as with Patroni's synchronous_mode: true; false: for the fastest ones",
             [.reload, .cluster]),
         Self(
             "synchronous.degrade_after", \.synchronous.degradeAfter, .duration(.milliseconds(100) ... .seconds(3600)),
-            "a replica lost for so long leaves the synchronous set", .cluster),
+            "a replica that is unreachable this long leaves the synchronous set", .cluster),
     ]
 
     static let standbyClusterKeys: [ConfigurationKey] = [
@@ -199,7 +199,7 @@ extension ConfigurationKey {
         Self("standby_cluster.port", \.standbyCluster, \.port, .port, "the port of its primary", .cluster),
         Self(
             "standby_cluster.slot", \.standbyCluster, \.slot, .optional(.slot),
-            "physical slot there; made when it is missing", .cluster, example: "standby"),
+            "physical slot there; created if missing", .cluster, example: "standby"),
     ]
 }
 

@@ -53,15 +53,15 @@ extension ConfigurationKey {
         program(
             "on_start", \.hooks.onStart,
             "program and arguments, run when PostgreSQL was started; ACTION ROLE CLUSTER are added, as Patroni does for its callbacks"),
-        program("on_stop", \.hooks.onStop, "the same when it has ended"),
-        program("on_restart", \.hooks.onRestart, "the same when it was restarted and has the role that it had"),
-        program("on_reload", \.hooks.onReload, "the same when it has taken changed settings"),
+        program("on_stop", \.hooks.onStop, "the same, after PostgreSQL has stopped"),
+        program("on_restart", \.hooks.onRestart, "the same, after a restart in the same role"),
+        program("on_reload", \.hooks.onReload, "the same, after a reload of changed settings"),
         program(
-            "on_role_change", \.hooks.onRoleChange, "the same when it has become the primary or a replica",
+            "on_role_change", \.hooks.onRoleChange, "the same, after it became the primary or a replica",
             example: "[/usr/local/bin/tell-dns, --zone, db.example.org]"),
         program(
             "before_promotion", \.hooks.beforePromotion,
-            "the same before this node is promoted; when it ends with another status than 0 another node is",
+            "the same, before this node is promoted; a nonzero exit status vetoes the promotion",
             example: "[/usr/local/bin/fence-old-primary]"),
         Self(
             "hooks.before_promotion_required", \.hooks.isBeforePromotionRequired, .flag,
@@ -70,12 +70,12 @@ extension ConfigurationKey {
             "hooks.post_init", \.hooks.postInit, .list(of: "a text") { $0 },
             "program and arguments, run after initdb with a connection string added; the new cluster starts only if it succeeds",
             standard: "none"),
-        Self("hooks.time_limit", \.hooks.timeLimit, .duration(limits), "a program that runs longer is ended", .reload),
+        Self("hooks.time_limit", \.hooks.timeLimit, .duration(limits), "a hook that runs longer is terminated", .reload),
         Self(
             "hooks.promotion_time_limit", \.hooks.promotionTimeLimit, .duration(.seconds(1) ... .seconds(600)),
-            "before_promotion is ended after this time, which does not count toward failover.promote_timeout", .reload),
+            "before_promotion is terminated after this time, which does not count toward failover.promote_timeout", .reload),
         Self(
             "hooks.primary_name", \.hooks.primaryName, .choice,
-            "what ROLE says of a primary; master for scripts written for Patroni before 4", .reload),
+            "the ROLE argument for a primary; master for scripts written for Patroni before 4", .reload),
     ]
 }

@@ -92,22 +92,22 @@ extension ConfigurationKey {
             "holds guard/, generation and postgresql/; move it only with its contents and while the node is stopped"),
         Self("node.run_dir", \.node.runDirectory, .path, "holds the sockets of guard and API"),
         Self(
-            "node.tags.nofailover", \.node.tags.nofailover, .optional(.flag), "it never takes over from another primary", .reload,
+            "node.tags.nofailover", \.node.tags.nofailover, .optional(.flag), "never promote this node", .reload,
             standard: "false", example: "false"),
         Self(
             "node.tags.failover_priority", \.node.tags.failoverPriority, .optional(.integer(NodeTag.priorities)),
-            "of replicas that are equally far the one with the highest takes over; 0 is never", .reload, standard: "1", example: "1"),
+            "among equally advanced replicas, the highest is promoted; 0 means never", .reload, standard: "1", example: "1"),
         Self(
-            "node.tags.nosync", \.node.tags.nosync, .optional(.flag), "no commit waits for it", .reload, standard: "false",
+            "node.tags.nosync", \.node.tags.nosync, .optional(.flag), "never a synchronous standby", .reload, standard: "false",
             example: "false"),
         Self(
             "node.tags.sync_priority", \.node.tags.syncPriority, .optional(.integer(NodeTag.priorities)),
-            "commits wait for the replicas with the highest; 0 is never", .reload, standard: "1", example: "1"),
+            "the highest are preferred as synchronous standbys; 0 means never", .reload, standard: "1", example: "1"),
         Self(
-            "node.tags.noloadbalance", \.node.tags.noloadbalance, .optional(.flag), "proxy.replica_port does not lead to it", .reload,
+            "node.tags.noloadbalance", \.node.tags.noloadbalance, .optional(.flag), "exclude it from proxy.replica_port", .reload,
             standard: "false", example: "false"),
         Self(
-            "node.tags.clonefrom", \.node.tags.clonefrom, .optional(.flag), "other nodes copy their data from it while it is a replica",
+            "node.tags.clonefrom", \.node.tags.clonefrom, .optional(.flag), "other nodes clone from it while it is a replica",
             .reload, standard: "false", example: "false"),
         Self(
             "node.tags.replicatefrom", \.node.tags.replicatefrom, .optional(.otherNode),
@@ -126,34 +126,34 @@ extension ConfigurationKey {
         Self(
             "raft.data_dir", \.raft.dataDirectory, .path, "all durable Raft state; mode 0700; one daemon at a time",
             standard: "raft in node.state_dir", follows: "node.state_dir"),
-        Self("raft.bind_port", \.raft.bindPort, .port, "port for the other members"),
+        Self("raft.bind_port", \.raft.bindPort, .port, "Raft port"),
         Self(
-            "raft.bind_address", \.raft.bindAddresses, .addresses, "where members are heard", standard: "as node.address says",
+            "raft.bind_address", \.raft.bindAddresses, .addresses, "listen address of the Raft port", standard: "as node.address says",
             example: "0.0.0.0"),
         Self(
             "raft.bootstrap", \.raft.bootstrap, .flag,
             "true on the first node only: creates the cluster at its first start; if the node loses its state later, it rejoins instead"),
         Self(
             "raft.join", \.raft.join, .flag,
-            "true: a node without state asks cluster.peers to take it in, which needs the cluster's secret; harmless afterwards"),
+            "true: a node without state joins through cluster.peers, which needs the cluster secret; harmless afterwards"),
         Self("raft.snapshot_retain", \.raft.snapshotRetain, .integer(1...100), "snapshots kept"),
         Self(
             "raft.transport_timeout", \.raft.transportTimeout, .duration(.milliseconds(100) ... .seconds(600)),
             "longest wait for a connection or handshake with a peer; the transport waits 3s at most"),
         Self(
             "raft.election_timeout", \.raft.electionTimeout, .optional(.duration(.milliseconds(100) ... .seconds(60))),
-            "without a word of the leader for so long, at most twice as long, a member stands for election", .cluster,
+            "a member starts an election after one to two times this long without a Raft leader", .cluster,
             standard: "12/25 of the lease, at most 1200ms", example: "600ms"),
         Self(
             "raft.heartbeat_interval", \.raft.heartbeatInterval, .duration(.milliseconds(10) ... .seconds(15)),
             "at most a quarter of the election timeout", .cluster),
         Self(
             "raft.secret_file", \.raft.secretFile, .optional(.path),
-            "its first line is what members prove to each other; the same on all nodes", .reload, standard: "the token of the API",
+            "its first line is the cluster secret; the same on all nodes", .reload, standard: "the token of the API",
             example: "/etc/pgbastion/raft-secret"),
         Self(
             "raft.previous_secret_file", \.raft.previousSecretFile, .optional(.path),
-            "counts as well while the secret is being changed", .reload, example: "/etc/pgbastion/raft-secret.old"),
+            "a second secret that is accepted during a rotation", .reload, example: "/etc/pgbastion/raft-secret.old"),
         Self(
             "raft.tls_enabled", \.raft.usesTLS, .flag,
             "certificates protect the connections between members, not the secret; needs the three files", .cluster),
@@ -162,7 +162,7 @@ extension ConfigurationKey {
             example: "/etc/pgbastion/raft.crt"),
         Self("raft.tls_key", \.raft.certificates.key, .optional(.path), "its key", .reload, example: "/etc/pgbastion/raft.key"),
         Self(
-            "raft.tls_ca", \.raft.certificates.authority, .optional(.path), "authority that both sides check", .reload,
+            "raft.tls_ca", \.raft.certificates.authority, .optional(.path), "CA that both sides trust", .reload,
             example: "/etc/pgbastion/ca.crt"),
     ]
 }

@@ -83,15 +83,15 @@ extension ConfigurationKey {
     private static let poolTimes: ClosedRange<Duration> = .milliseconds(10) ... .seconds(86400)
 
     static let proxyKeys: [ConfigurationKey] = [
-        Self("proxy.primary_port", \.proxy.primaryPort, .port, "leads to the node that holds the lease"),
-        Self("proxy.replica_port", \.proxy.replicaPort, .port, "leads to a replica; to the primary when there is none"),
+        Self("proxy.primary_port", \.proxy.primaryPort, .port, "routes to the primary"),
+        Self("proxy.replica_port", \.proxy.replicaPort, .port, "routes to a replica, or to the primary if there is none"),
         Self(
-            "proxy.bind_address", \.proxy.bindAddresses, .addresses, "where both ports are open", standard: "as node.address says",
+            "proxy.bind_address", \.proxy.bindAddresses, .addresses, "listen address of both ports", standard: "as node.address says",
             example: "0.0.0.0"),
         Self(
             "proxy.drain_timeout", \.proxy.drainTimeout, .duration(.zero ... .seconds(86400)),
             "time for sessions to end when a node is drained"),
-        Self("proxy.connect_timeout", \.proxy.connectTimeout, .duration(.milliseconds(10) ... .seconds(600)), "longest wait for a server"),
+        Self("proxy.connect_timeout", \.proxy.connectTimeout, .duration(.milliseconds(10) ... .seconds(600)), "server connection timeout"),
         Self("proxy.replica_max_lag", \.proxy.replicaMaxLag, .size, "a replica further behind leaves the rotation", .cluster),
         Self(
             "proxy.switchover_drain_timeout", \.proxy.switchoverDrainTimeout, .duration(.zero ... .seconds(30)),
@@ -120,7 +120,7 @@ extension ConfigurationKey {
             standard: "half of the processors, at most 16", example: "4"),
         Self(
             "proxy.max_sessions", \.proxy.maxSessions, .optional(.integer(1...1_000_000)), "further clients are refused", .reload,
-            standard: "as the limit of open files and the memory allow", example: "10000"),
+            standard: "derived from memory and the open file limit", example: "10000"),
         Self(
             "proxy.pool.enabled", \.proxy.pool.isEnabled, .flag,
             "without effect, like all proxy.pool keys; true gives a warning. For pooling, put PgBouncer in front of the proxy"),
@@ -134,18 +134,18 @@ extension ConfigurationKey {
 
     static let vipKeys: [ConfigurationKey] = [
         Self(
-            "vip.address", \.vip, \.network, .network, "moves to the node that clients should reach; needs vip.interface", .cluster,
+            "vip.address", \.vip, \.network, .network, "the virtual IP; needs vip.interface", .cluster,
             example: "10.0.1.100/24"),
         Self("vip.interface", \.vip, \.interface, .interface, "network interface that gets the address", example: "eth0"),
         Self(
             "vip.renew_interval", \.vip, \.renewInterval, .duration(.milliseconds(100) ... .seconds(600)),
             "announced again at this interval"),
-        Self("vip.follows", \.vip, \.follows, .choice, "whose node has the address", .cluster),
+        Self("vip.follows", \.vip, \.follows, .choice, "the virtual IP follows the Raft leader or the primary", .cluster),
     ]
 
     static let apiKeys: [ConfigurationKey] = [
         Self("api.port", \.api.port, .port, "HTTP API"),
-        Self("api.bind_address", \.api.bindAddresses, .addresses, "where the API is open; an address that is not loopback needs a token"),
+        Self("api.bind_address", \.api.bindAddresses, .addresses, "listen address of the API; other than loopback needs an API token"),
         Self(
             "api.auth_token", \.api.authToken, .secret,
             "bearer token for changes; never printed; without one changes are open, on loopback only, with a warning", .reload,
@@ -162,7 +162,7 @@ extension ConfigurationKey {
             example: "/etc/pgbastion/api.key"),
         Self(
             "api.tls_ca", \.api.certificates.authority, .optional(.path),
-            "authority of client certificates: only clients with a certificate it signed may connect (mTLS), token or not", .reload,
+            "CA for client certificates: only clients with a certificate it signed may connect (mTLS), token or not", .reload,
             example: "/etc/pgbastion/clients-ca.crt"),
         Self(
             "api.require_tls", \.api.requiresTLS, .flag, "plain HTTP is refused", .reload, standard: "false; true with api.tls_cert",
@@ -176,13 +176,13 @@ extension ConfigurationKey {
             "probes, /health, /cluster, /patroni, /config and /history answer as Patroni's do", [.reload, .cluster]),
         Self("metrics.port", \.metrics.port, .port, "metrics page, over plain HTTP and TLS alike"),
         Self(
-            "metrics.bind_address", \.metrics.bindAddresses, .addresses, "where the metrics page is open; needs no token",
+            "metrics.bind_address", \.metrics.bindAddresses, .addresses, "listen address for metrics; needs no token",
             standard: "that of the API", follows: "api.bind_address"),
     ]
 
     static let logKeys: [ConfigurationKey] = [
-        Self("log.level", \.log.level, .logLevel, "lines below this level are left out", .reload),
-        Self("log.format", \.log.format, .choice, "lines for people or for programs", .reload),
+        Self("log.level", \.log.level, .logLevel, "minimum level to log", .reload),
+        Self("log.format", \.log.format, .choice, "log format", .reload),
     ]
 }
 

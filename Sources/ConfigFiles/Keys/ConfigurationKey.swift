@@ -95,7 +95,7 @@ extension ConfigurationKey {
     }()
 
     private static let rows =
-        [Self("version", \.version, .version, "version of the file's form; a greater one is refused", .cluster)]
+        [Self("version", \.version, .version, "version of the file format; a newer one is rejected", .cluster)]
         + clusterKeys + nodeKeys + raftKeys + proxyKeys + vipKeys + apiKeys + logKeys + postgresqlKeys + copyKeys + failoverKeys
         + backupKeys + hookKeys
         + standbyClusterKeys + withoutEffect

@@ -69,7 +69,7 @@ private struct MethodReader {
         let source = text("source", node)
         // It stands in a command for a shell as well.
         if let source, !source.utf8.allSatisfy({ CopyMethod.isPlain($0) }) {
-            collector.error("the source of method \"\(name)\" has characters that no shell takes as they are", at: node.position)
+            collector.error("the source of method \"\(name)\" contains shell metacharacters", at: node.position)
             return nil
         }
         if let preset = CopyMethod.preset(name, source: source) { return preset }
@@ -100,7 +100,7 @@ private struct MethodReader {
             guard let unknown = CopyMethod.unknownPlaceholder(in: text) else { continue }
             let known = CopyMethod.Placeholder.allCases.map { "{\($0.rawValue)}" }.joined(separator: " ")
             collector.error(
-                "\"{\(Diagnostic.excerpt(unknown))}\" of method \"\(method.name)\" means nothing", at: node.position,
+                "\"{\(Diagnostic.excerpt(unknown))}\" of method \"\(method.name)\" is not a known placeholder", at: node.position,
                 hint: "known: \(known)")
             return false
         }

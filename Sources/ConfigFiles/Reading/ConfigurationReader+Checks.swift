@@ -6,7 +6,7 @@ extension ConfigurationReader {
         checkVersion(configuration.version)
         if IPAddress(configuration.node.address.text)?.isWildcard == true {
             collector.warning(
-                about: "node.address", "node.address \(configuration.node.address) is no address at which the other nodes reach this one",
+                about: "node.address", "node.address \(configuration.node.address) is not reachable by the other nodes",
                 hint: "set the address that this machine has in their network")
         }
         checkTags(configuration.node)
@@ -45,7 +45,7 @@ extension ConfigurationReader {
         guard configuration.raft.join else { return }
         if configuration.raft.bootstrap {
             collector.error(
-                about: "raft.join", "raft.join and raft.bootstrap exclude each other", hint: "a node founds a cluster, or joins one")
+                about: "raft.join", "raft.join and raft.bootstrap cannot be combined", hint: "set only one of them")
         }
         if configuration.cluster.peers.isEmpty {
             collector.error(about: "raft.join", "raft.join needs \"cluster.peers\"", hint: "name a member, such as peers: [10.0.1.1]")
@@ -84,8 +84,8 @@ extension ConfigurationReader {
         }
         if pool.isEnabled {
             collector.warning(
-                about: "proxy.pool.enabled", "this version opens no server connections in advance",
-                hint: "set proxy.pool.enabled: false; a pooler such as PgBouncer may stand before the proxy")
+                about: "proxy.pool.enabled", "connection pooling is not implemented",
+                hint: "set proxy.pool.enabled: false; for pooling, put PgBouncer in front of the proxy")
         }
         if configuration.unused["raft.log_level"] ?? "warn" != "warn" {
             collector.warning(
@@ -177,7 +177,7 @@ extension ConfigurationReader {
         let proxy = configuration.proxy.bindAddresses
         if let vip = configuration.vip?.address, !proxy.isEmpty, !proxy.contains(where: \.isWildcard) {
             collector.error(
-                about: "proxy.bind_address", "proxy.bind_address has no place for vip.address \(vip), which moves between nodes",
+                about: "proxy.bind_address", "proxy.bind_address does not cover vip.address \(vip), which moves between nodes",
                 hint: "use 0.0.0.0 or ::, or remove the key")
         }
     }
@@ -198,7 +198,7 @@ extension ConfigurationReader {
             )
         } else {
             collector.warning(
-                about: "api", "there is no api.auth_token: everybody on this machine may change the cluster", hint: hint
+                about: "api", "there is no api.auth_token: any local user can change the cluster", hint: hint
             )
         }
     }
@@ -262,7 +262,7 @@ extension ConfigurationReader {
         let (watchdog, lease) = (configuration.watchdog, configuration.failover.likelyLease)
         let limit = TypedQuantity.text(watchdog.timeLimit)
         if watchdog.timeLimit.inNanoseconds % 1_000_000_000 != 0 {
-            collector.error(about: "watchdog.time_limit", "watchdog.time_limit (\(limit)) has parts of a second, which no device counts")
+            collector.error(about: "watchdog.time_limit", "watchdog.time_limit (\(limit)) must be a whole number of seconds")
         } else if watchdog.mode != .off, !WatchdogStatus.fits(watchdog.timeLimit, lease: lease) {
             let key = collector.isWritten("watchdog.time_limit") ? "watchdog.time_limit" : "failover.primary_lease"
             let text = "watchdog.time_limit (\(limit)) is more than three quarters of the lease of \(TypedQuantity.text(lease))"

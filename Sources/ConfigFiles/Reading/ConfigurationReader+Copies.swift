@@ -14,7 +14,7 @@ extension ConfigurationReader {
             for method in methods where !method.secrets.isEmpty {
                 collector.warning(
                     about: key,
-                    "an argument of method \"\(method.name)\" looks like a secret: everybody on this machine can read it while it runs",
+                    "an argument of method \"\(method.name)\" looks like a secret: any local user can read it in the process list",
                     hint: "put it into a file that the program reads")
             }
         }

@@ -84,7 +84,7 @@ extension ConfigurationReader {
         guard let token = api.authToken?.revealed.utf8 else { return }
         guard !token.allSatisfy({ (0x21...0x7E).contains($0) }) || token.count > 1024 else { return }
         collector.error(
-            about: key, "the token has characters that cannot stand in an HTTP header",
+            about: key, "the token has characters that are invalid in an HTTP header",
             hint: "use at most 1024 letters, digits and signs, without blanks")
         api.authToken = nil
     }
@@ -104,8 +104,8 @@ extension ConfigurationReader {
             api.requiresTLS = api.tls != nil
         } else if api.certificates.authority != nil, !api.requiresTLS {
             collector.error(
-                about: "api.require_tls", "api.tls_ca lets in only who has a certificate, and plain HTTP shows none",
-                hint: "take out one of the two")
+                about: "api.require_tls", "api.tls_ca requires client certificates, which plain HTTP cannot present",
+                hint: "remove one of them")
         }
     }
 

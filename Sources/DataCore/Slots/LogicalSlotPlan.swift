@@ -78,14 +78,14 @@ package struct LogicalSlotPlan: Sendable {
             if !own.isActive { drop(own.name) }
         }
         if input.slotsWithWAL.contains(slot.name) { return SlotCopy(slot.name, .copyable) }
-        return SlotCopy(slot.name, .impossible, reason: "its consumer is behind the oldest WAL here and has to read on first")
+        return SlotCopy(slot.name, .impossible, reason: "its consumer is behind the oldest WAL here and must advance first")
     }
 
     /// PostgreSQL's slot synchronization stops at a slot of the same name that it did not create.
     private mutating func planSynchronized(_ slot: SlotRow, own: SlotRow?) -> SlotCopy {
         if let own, !own.isSynced { drop(own.name) } else { ledger.isReady[slot.name] = nil }
         if let own, own.isSynced, !own.isLost, slot.isFailover { return SlotCopy(slot.name, .ready) }
-        return SlotCopy(slot.name, .settling, reason: "PostgreSQL has not carried it here yet; its consumer may have to read on first")
+        return SlotCopy(slot.name, .settling, reason: "PostgreSQL has not synchronized it yet; its consumer may have to advance first")
     }
 
     private mutating func planAdvance(_ own: SlotRow, following slot: SlotRow, input: Input, coverage: inout SlotCoverage) -> SlotCopy {
@@ -98,7 +98,7 @@ package struct LogicalSlotPlan: Sendable {
         }
         ledger.isReady[own.name] = isCovered && isReplayed
         if isCovered, isReplayed { return SlotCopy(slot.name, .ready) }
-        let reason: String = isReplayed ? "the primary does not keep all yet that it needs" : "its position is not replayed yet"
+        let reason: String = isReplayed ? "the primary does not yet retain all that it needs" : "its position is not replayed yet"
         return SlotCopy(slot.name, .settling, reason: reason)
     }
 

@@ -61,16 +61,16 @@ package struct VirtualAddressLease: Sendable {
     /// The claim under `follows: leader`.
     package func leaderClaim(isReady: Bool, now: ClockStamp) -> VirtualAddressOrder.Kind {
         guard let leading else { return .drop(reason: "not leader") }
-        guard isReady else { return .drop(reason: "the leader is not ready yet") }
-        guard !leading.isGivenUp else { return .drop(reason: "leadership is being handed over") }
+        guard isReady else { return .drop(reason: "the Raft leader is not ready yet") }
+        guard !leading.isGivenUp else { return .drop(reason: "Raft leadership is being transferred") }
         guard now.raw >= leading.mayHoldAt.raw else {
-            return .drop(reason: "new leader: the one before may still have the address for a moment")
+            return .drop(reason: "new Raft leader: waiting for the previous owner to release the address")
         }
         guard let began = leading.roundBegan, !now.wasSuspended(since: began) else {
-            return .drop(reason: "no round of this leader is complete yet")
+            return .drop(reason: "this Raft leader has not completed a heartbeat round")
         }
         let until = began.advanced(by: VirtualAddressLease.least)
-        guard now.raw < until.raw else { return .drop(reason: "no majority answers this leader") }
+        guard now.raw < until.raw else { return .drop(reason: "this Raft leader has no quorum") }
         return .hold(until: until, outlivesDaemon: false)
     }
 
@@ -115,7 +115,7 @@ package struct VirtualAddressLease: Sendable {
             guarding = Guarding(token: context.token, mayHoldAt: now.advanced(by: wait))
         }
         if let guarding, now.raw < guarding.mayHoldAt.raw {
-            return .drop(reason: "new primary: the one before may still have the address for a moment")
+            return .drop(reason: "new primary: waiting for the previous owner to release the address")
         }
         guard let deadline = context.deadline else {
             return .hold(until: now.advanced(by: VirtualAddressLease.least), outlivesDaemon: false)

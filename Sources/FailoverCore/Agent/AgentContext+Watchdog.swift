@@ -5,7 +5,7 @@ extension AgentContext {
     var unfitToLead: String? {
         guard requiresWatchdog, let status = guardStatus else { return nil }
         guard let watchdog = status.watchdog else {
-            return "D8: a watchdog is required, and the guard of this node is of a version that feeds none"
+            return "D8: a watchdog is required, and this node's guard is too old to support one"
         }
         let lease = state.leases.usualMilliseconds ?? state.leases.durationMilliseconds
         return watchdog.objection(lease: .milliseconds(lease)).map { "D8: a watchdog is required: \($0)" }

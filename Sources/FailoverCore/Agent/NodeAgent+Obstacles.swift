@@ -18,7 +18,7 @@ extension NodeAgent {
         guard let end = memory.watch.idlePosition(c.now), let upstream = c.report(of: primary.node)?.facts?.server,
             !upstream.isInRecovery, let oldest = upstream.oldestWAL, end < oldest
         else { return nil }
-        return "its WAL ends at \(end), and \"\(primary.node)\" has none before \(oldest) any more"
+        return "its WAL ends at \(end), and \"\(primary.node)\" has removed WAL before \(oldest)"
     }
 
     /// `pg_rewind` reads the source's timeline from its control file, which shows the old one until the first checkpoint after the
@@ -46,7 +46,7 @@ extension NodeAgent {
         }
         let reinit = "replace its data with `pgbastion node reinit \(c.me)`"
         if c.state.paused != nil, c.guardStatus?.postmasterPID == nil { return "it is not started while the cluster is paused" }
-        if let activity = memory.watch.stuckStart(c.now) { return "its server starts and gets no further (\(activity)); \(reinit)" }
+        if let activity = memory.watch.stuckStart(c.now) { return "its server makes no progress in startup (\(activity)); \(reinit)" }
         if let primary = c.state.primary, let missing = missingWAL(primary, c) { return "\(missing); \(reinit)" }
         if let why = memory.failure ?? memory.watch.failure { return why }
         guard c.guardStatus?.postmasterPID != nil else { return "its server is stopped; see the log of its daemon" }
@@ -71,6 +71,6 @@ extension NodeAgent {
     private func delayedCommits(_ c: AgentContext) -> String? {
         guard let waiting = c.server?.commitsWaiting, waiting > 0, memory.applied?.synchronousStandbyNames.isEmpty == true
         else { return nil }
-        return "\(waiting) commits still wait for replicas that are away, until the running checkpoint has ended"
+        return "\(waiting) commits wait for unreachable replicas until the running checkpoint ends"
     }
 }

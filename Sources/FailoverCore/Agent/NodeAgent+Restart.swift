@@ -10,7 +10,7 @@ extension NodeAgent {
         let mine = c.state.directives.first { $0.targetNode == c.me && $0.isOpen && $0.type == .restart }
         guard let directive = mine, c.leaderReport != nil, memory.directiveResults[directive.id] == nil else { return nil }
         guard directive.token == c.state.primary?.token ?? .never else {
-            memory.directiveResults[directive.id] = "D36: another primary was appointed meanwhile"
+            memory.directiveResults[directive.id] = "D36: another node was promoted meanwhile"
             return nil
         }
         if let pid = c.guardStatus?.postmasterPID, directive.params["pid"] == "\(pid)" { return stopForRestart(directive, c) }

@@ -126,7 +126,7 @@ package struct NodeAgent: Sendable {
         let needsStop: Bool = status.state == .primary || status.state == .armed || status.checkpointBytes != nil
         if status.postmasterPID != nil, status.token == primary.token, needsStop {
             if c.facts?.ignoresStop == true {
-                return [.order(.fence(token: primary.token, reason: "DE3: its server stands still")), .watchClosely]
+                return [.order(.fence(token: primary.token, reason: "DE3: its server is hung")), .watchClosely]
             }
             return [.order(.stop(budgetMilliseconds: GuardCore.urgentBudget.inMilliseconds)), .watchClosely]  // SE6
         }

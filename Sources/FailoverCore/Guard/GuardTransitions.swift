@@ -15,7 +15,7 @@ package struct GuardTransition: Sendable, Hashable {
         .init(.empty, .standby, "start as standby, adoption of a standby"),
         .init(.empty, .primary, "adoption in a cluster without a token"),
         .init(.empty, .armed, "lease"),
-        .init(.empty, .fencing, "fence order, or a server nobody started here"),
+        .init(.empty, .fencing, "fence order, or a server started outside the guard"),
         .init(.standby, .armed, "lease"),
         .init(.standby, .stopping, "stop order, SIGTERM"),
         .init(.standby, .empty, "postmaster ended, no process left"),
@@ -34,7 +34,7 @@ package struct GuardTransition: Sendable, Hashable {
         .init(.fenced, .standby, "start as standby, adoption of a standby"),
         .init(.fenced, .primary, "adoption in a new cluster without a token"),
         .init(.fenced, .armed, "lease for a higher token"),
-        .init(.fenced, .fencing, "fence order for a higher token, or a server nobody started here"),
+        .init(.fenced, .fencing, "fence order for a higher token, or a server started outside the guard"),
     ]
 
     static func isLegal(from: GuardState, to: GuardState) -> Bool {

@@ -133,7 +133,7 @@ package struct LeaseLedger: Sendable {
             return "a request for token \(entry.request.token) waits for its round, and its acceptance was not noted (LE6)"
         }
         for (token, acceptance) in accepted {
-            guard acceptance.at.raw >= becameLeaderAt.raw else { return "token \(token) was accepted before this leader was elected" }
+            guard acceptance.at.raw >= becameLeaderAt.raw else { return "token \(token) was accepted before this Raft leader was elected" }
             guard acceptance.longestMilliseconds <= state.leases.waitMilliseconds else {
                 return "token \(token) has a lease of \(acceptance.longestMilliseconds) ms, "
                     + "and its end is waited for \(state.leases.waitMilliseconds) ms (LE12)"

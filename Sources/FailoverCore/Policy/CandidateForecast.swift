@@ -16,7 +16,7 @@ package enum CandidateForecast {
         }
         if state.isBarred(node) { found.append("SE5: tagged \(node.tags.barringTag)") }
         if node.drained { found.append("SE5: drained") }
-        guard let report else { return found + ["DE7: nothing is known of it"] }
+        guard let report else { return found + ["DE7: it has not reported"] }
         guard isFresh else { return found + ["DE7: silent"] }
         return found + objections(to: node, state, report, primaryAnswers)
     }
@@ -34,7 +34,7 @@ package enum CandidateForecast {
         case .healthy, .full, nil: break
         }
         if let dataID = report.facts?.dataID, dataID != node.dataID, node.standing == .ready {
-            found.append("SE5: its data were replaced and are not ready")
+            found.append("SE5: its data was replaced and is not ready")
         }
         guard let server = report.facts?.server else { return found + ["SE5: its server does not answer"] }
         if let expected = state.systemIdentifier, server.systemIdentifier != expected {

@@ -97,7 +97,7 @@ package struct CandidateSelection: Sendable, Hashable {
         }
         // SE1: the standing belongs to the data it was given for.
         guard pledge.dataID == node.dataID || q.state.lastToken == .never else {
-            return no("SE5: its data were replaced and are not ready")
+            return no("SE5: its data was replaced and is not ready")
         }
         let lossless = proof.isLossless(pledge)
         guard q.state.mayContinueServed(pledge.position.timeline) else {

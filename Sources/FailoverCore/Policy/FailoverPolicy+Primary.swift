@@ -60,7 +60,7 @@ extension FailoverPolicy {
     /// A postmaster that was stopped alone leaves a working server behind, to which nobody new can connect: the kernel says so itself.
     private func silence(of primary: PrimaryRecord, _ report: NodeReport?, _ c: PolicyContext) -> String? {
         if report?.facts?.refusesSessions == true {
-            return "the postmaster on \"\(primary.node)\" was stopped by a signal, and nobody new can connect"
+            return "the postmaster on \"\(primary.node)\" was stopped by a signal, and accepts no connections"
         }
         guard let since = memory.unresponsiveSince else { return nil }
         if c.now.since(since) >= settings.unresponsiveAfter, !waitsForProgress(of: primary, report, c) {
@@ -69,7 +69,7 @@ extension FailoverPolicy {
         guard let still = report?.facts?.stillMilliseconds, Duration.milliseconds(still) >= settings.hangsAfter,
             c.now.since(memory.heardAt) >= settings.hangsAfter
         else { return nil }
-        return "PostgreSQL on \"\(primary.node)\" hangs: no process of it works, and no replica hears of it"
+        return "PostgreSQL on \"\(primary.node)\" hangs: its processes are idle, and no replica receives WAL"
     }
 
     /// A shutdown checkpoint is waited for while it advances. So is crash recovery, unless a replica can take over without loss.

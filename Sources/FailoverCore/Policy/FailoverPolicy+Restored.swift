@@ -23,7 +23,7 @@ extension FailoverPolicy {
     /// The node that an operator accepted is appointed once nothing of the former cluster can be writable any more.
     mutating func appointAccepted(_ barrier: BarrierRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         guard let name = barrier.accepted else {
-            memory.explanation = "D68: the cluster was restored; nobody is appointed before an operator accepts a primary"
+            memory.explanation = "D68: the cluster was restored; no node is promoted until an operator accepts a primary"
             return
         }
         guard barrier.open.isEmpty else {
@@ -37,7 +37,7 @@ extension FailoverPolicy {
             return
         }
         guard let report = c.fresh(name), let timeline = report.position?.timeline else {
-            memory.explanation = "D68: \"\(name)\" was accepted and does not say where its data end"
+            memory.explanation = "D68: \"\(name)\" was accepted but has not reported its end of WAL"
             return
         }
         if c.state.systemIdentifier == nil, let found = report.facts?.server?.systemIdentifier ?? report.facts?.systemIdentifier {

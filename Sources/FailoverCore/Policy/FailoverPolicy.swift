@@ -32,7 +32,7 @@ package struct FailoverPolicy: Sendable {
         // D29: while a writable server is seen elsewhere nobody is appointed.
         if d.splitBrain, case .assignPrimary = d.command {
             d.command = nil
-            memory.explanation = "D29: a writable server without the current token is seen; nobody is appointed"
+            memory.explanation = "D29: a writable server without the current token is seen; no node is promoted"
         }
         if d.command == nil { d.refusal = memory.explanation }
         return d

@@ -56,7 +56,7 @@ extension HTTPOperationInvoker: ArchiveClient {
     }
 
     private static func damaged(_ reason: String) -> BastionError {
-        BastionError(.integrity, "the archive did not arrive as it was sent", detail: "\(reason). Nothing was stored.", hint: "try again")
+        BastionError(.integrity, "the backup was corrupted in transit", detail: "\(reason). Nothing was stored.", hint: "try again")
     }
 
     private static func query(_ request: ArchiveRequest) -> String {

@@ -66,10 +66,10 @@ package struct HTTPOperationInvoker: OperationInvoker {
             }
         }
         throw BastionError(
-            .unavailable, isRefused ? "no daemon could be trusted" : "no daemon answered", detail: tried.joined(separator: "\n"),
+            .unavailable, isRefused ? "no daemon's certificate is trusted" : "no daemon answered", detail: tried.joined(separator: "\n"),
             hint: isRefused
                 ? ServerTrust.hint(believed: settings.authorityFile)
-                : "is it running? look with `systemctl status pgbastion`, or name another node with --addr"
+                : "is it running? check `systemctl status pgbastion`, or name another node with --addr"
                     + (settings.otherDaemon?().map { "; " + $0 } ?? ""))
     }
 
@@ -137,12 +137,12 @@ package struct HTTPOperationInvoker: OperationInvoker {
         BastionError(
             .timeout, "the answer of \(endpoint) was lost: \(failure.reason)",
             detail: "The change may have been accepted; it was not sent again.",
-            hint: "look with `pgbastion op list` and `pgbastion status`")
+            hint: "see `pgbastion op list` and `pgbastion status`")
     }
 
     private func deadlinePassed(_ timeout: Duration, _ tried: [String]) -> BastionError {
         BastionError(
             .timeout, "no answer within \(DurationValue(timeout))", detail: tried.joined(separator: "\n"),
-            hint: "give more time with --timeout")
+            hint: "increase --timeout")
     }
 }

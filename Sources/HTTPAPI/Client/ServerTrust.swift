@@ -52,7 +52,7 @@ package enum ServerTrust {
     /// Why the chain was refused, with what it shows and what was expected.
     static func reason(_ error: TLSError, believed file: String?) -> String {
         guard let authority = error.shown.last else { return error.description }
-        let text = "\(error); its authority is SHA-256 \(authority.fingerprint)"
+        let text = "\(error); its CA has SHA-256 \(authority.fingerprint)"
         guard let file else { return text }
         do throws(TLSError) {
             let known = try Certificate.read(file).map { $0.fingerprint }
@@ -65,9 +65,9 @@ package enum ServerTrust {
 
     static func hint(believed file: String?) -> String {
         guard file != nil else {
-            return "give the authority's certificate with --ca, or compare and keep it with `pgbastion context add`"
+            return "pass the CA certificate with --ca, or verify and store it with `pgbastion context add`"
         }
-        return "`pgbastion doctor security` on the node tells its authority; if that was changed on purpose, remove the context "
+        return "`pgbastion doctor security` on the node shows its CA; if that was changed on purpose, remove the context "
             + "and add it again, or give the new certificate with --ca"
     }
 }

@@ -10,7 +10,7 @@ struct TLSExchange {
 
     func run(_ request: ClientRequest, to endpoint: Endpoint) async throws(ExchangeFailure) -> ClientAnswer {
         guard case .https(let host, let port) = endpoint else {
-            throw ExchangeFailure(reason: "it is no https address", wasSent: false)
+            throw ExchangeFailure(reason: "it is not an https address", wasSent: false)
         }
         let context: TLSContext
         do throws(TLSError) {

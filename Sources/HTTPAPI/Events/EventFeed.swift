@@ -61,7 +61,7 @@ package final class EventFeed: Sendable {
         }
         guard let client else {
             throw BastionError(
-                .busy, "too many clients listen to events", detail: "This node serves \(EventFeed.maximumClients).")
+                .busy, "too many event stream clients", detail: "This node serves \(EventFeed.maximumClients).")
         }
         continuation.onTermination = { [weak self] _ in self?.leave(client) }
         return stream

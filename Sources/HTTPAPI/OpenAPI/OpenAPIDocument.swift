@@ -245,13 +245,13 @@ enum OpenAPIOperation {
         case 403: "the token is wrong, or its role is too low"
         case 404: "something named here does not exist"
         case 408: "the body did not arrive in time"
-        case 409: "refused: a check says no, or an operation is in progress; nothing was changed"
+        case 409: "refused: a check failed, or an operation is in progress; nothing was changed"
         case 413: "the body is larger than 1 MiB"
-        case 422: "something does not fit: a checksum, an identity, a file"
+        case 422: "a checksum, identity or file does not match"
         case 429: "too many changes or failed authentications from this address; see Retry-After"
         case 500: "it failed; `code` says whether something was changed"
-        case 503: "no leader, no quorum, or busy; the same may work later"
-        default: "the deadline passed; it may still go on"
+        case 503: "no Raft leader, no quorum, or busy; the same may work later"
+        default: "timed out; the operation may still be running"
         }
     }
 }

@@ -65,7 +65,7 @@ enum BackupRoutes {
             ParameterDefinition(
                 name: "mode", kind: .choice, help: "linearizable: confirmed by a quorum now; stale: what this node has",
                 defaultText: "linearizable", choices: ["linearizable", "stale"]),
-            ParameterDefinition(name: "series", kind: .text, help: "archives of one series replace one another", defaultText: "default"),
+            ParameterDefinition(name: "series", kind: .text, help: "retention applies to each series separately", defaultText: "default"),
             ParameterDefinition(name: "label", kind: .textList, help: "KEY=VALUE", example: "change=1234"),
             ParameterDefinition(name: "previous_id", kind: .text, help: "id of the archive before this one"),
             ParameterDefinition(name: "previous_cluster_id", kind: .text, help: "cluster of that archive"),

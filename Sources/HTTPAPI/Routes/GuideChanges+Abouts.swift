@@ -16,7 +16,7 @@ extension GuideChanges {
                     name: "address", kind: .address, help: "where its Raft port is reached: host, host:port or [::1]:port",
                     isRequired: true, example: "10.0.1.3:8300"),
                 ParameterDefinition(name: "learner", kind: .flag, help: "stays a learner"),
-            ], answers: [orPlan("committed as a learner, or so already", PeerAddedShape.self, PeerAddOperation.Output.self)])
+            ], answers: [orPlan("committed as a learner, or nothing to do", PeerAddedShape.self, PeerAddOperation.Output.self)])
 
         static let removePeer = RouteAbout(
             "remove a node from the cluster", rows: ["E04"], query: query(PeerRemoveOperation.definition),
@@ -28,15 +28,15 @@ extension GuideChanges {
 
         static let transfer = RouteAbout(
             "move the Raft leadership", rows: ["E06"], query: query(RaftTransferOperation.definition),
-            body: [node("to", "the new leader"), node("from", "only when this node leads")],
-            answers: [orPlan("another node leads", LeadershipShape.self, RaftTransferOperation.Output.self)])
+            body: [node("to", "the new Raft leader"), node("from", "only if this node is the Raft leader")],
+            answers: [orPlan("another node is the Raft leader", LeadershipShape.self, RaftTransferOperation.Output.self)])
 
         static let failover = RouteAbout(
             FailoverOperation.definition.summary, rows: ["E12"], query: query(FailoverOperation.definition),
             body: [
                 node("to", "the new primary"),
                 ParameterDefinition(
-                    name: "allow_data_loss", kind: .size, help: "promote although so much may be lost",
+                    name: "allow_data_loss", kind: .size, help: "maximum amount of WAL that may be lost",
                     raisesRiskTo: .destructive),
             ], answers: changes(RoleChangeOutput.self))
 
@@ -50,11 +50,11 @@ extension GuideChanges {
         static let pause = RouteAbout(
             PauseOperation.definition.summary, rows: ["E14"], query: query(PauseOperation.definition),
             body: PauseOperation.definition.parameters,
-            answers: [orPlan("paused, or so already", PausedShape.self, PauseOutput.self)])
+            answers: [orPlan("paused, or nothing to do", PausedShape.self, PauseOutput.self)])
 
         static let resume = RouteAbout(
             ResumeOperation.definition.summary, rows: ["E15"], query: query(ResumeOperation.definition), body: [],
-            answers: [orPlan("resumed, or so already", PausedShape.self, PauseOutput.self)])
+            answers: [orPlan("resumed, or nothing to do", PausedShape.self, PauseOutput.self)])
 
         static let reinitialize = RouteAbout(
             "replace the data of a node", rows: ["E16"], query: query(NodeReinitOperation.definition),

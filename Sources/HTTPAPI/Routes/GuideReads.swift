@@ -15,7 +15,7 @@ enum GuideReads {
         },
         .get("/raft/directives", about: directivesAbout) { call throws(BastionError) in try await directives(call) },
         .get("/directives", about: directivesAbout) { call throws(BastionError) in try await directives(call) },
-        .get("/raft/directives/{id}", about: .init("one order of the leader", rows: ["E05"], DirectiveRow.self)) {
+        .get("/raft/directives/{id}", about: .init("one directive of the Raft leader", rows: ["E05"], DirectiveRow.self)) {
             call throws(BastionError) in try await directive(call)
         },
         Route(["GET", "HEAD", "OPTIONS"], "/health", .probe, about: healthAbout) { call throws(BastionError) in try await health(call) },
@@ -42,7 +42,7 @@ enum GuideReads {
     private static let peersAbout = RouteAbout("the members of the Raft group", rows: ["E02", "X05"], PeersShape.self)
 
     private static let directivesAbout = RouteAbout(
-        "the leader's orders to nodes", rows: ["E05", "X05"], query: DirectiveListOperation.definition.parameters,
+        "the Raft leader's directives to nodes", rows: ["E05", "X05"], query: DirectiveListOperation.definition.parameters,
         DirectiveListOutput.self)
 
     private static let healthAbout = RouteAbout(

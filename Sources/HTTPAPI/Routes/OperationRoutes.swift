@@ -30,11 +30,11 @@ enum OperationRoutes {
     /// Query fields of every change; `wait` also of reads that wait.
     static func changeFields(_ definition: OperationDefinition) -> [ParameterDefinition] {
         let override = ParameterDefinition(
-            name: "override", kind: .textList, help: "pass over this check; needs an admin",
+            name: "override", kind: .textList, help: "skip this check; needs an admin",
             choices: definition.overridableChecks)
         return [
             RouteCall.waitField,
-            ParameterDefinition(name: "dry_run", kind: .flag, help: "check and show the plan, change nothing"),
+            ParameterDefinition(name: "dry_run", kind: .flag, help: "run the checks and show the steps; change nothing"),
             ParameterDefinition(
                 name: "reason", kind: .text, help: "kept in the audit log and the event",
                 limits: ParameterLimits(longest: RequestNotes.longestReason / 4)),

@@ -106,7 +106,7 @@ package struct APIRouter: Sendable {
         }
         let error = BastionError(
             .invalidRequest, "plain HTTP was sent to a port that takes TLS only",
-            detail: "Nothing was done. Whoever sees this connection could read a token that was sent with it.", hint: "use \(address)")
+            detail: "Nothing was done. An API token sent on this connection may have been exposed.", hint: "use \(address)")
         guard request.target.hasPrefix("/v1/") else { return .failure(error, requestID: requestID.rawValue) }
         let envelope = OperationEnvelope(
             kind: "ErrorResult", capturedAt: await node.gateway.view().capturedAt, requestID: requestID, error: error)

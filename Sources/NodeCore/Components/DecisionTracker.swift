@@ -40,7 +40,7 @@ struct DecisionTracker: Sendable {
             effects.log(.warning, "failover.started", "failover: \(record.detail)", fields.merging(["op_id": record.id]) { a, _ in a })
         case .assignPrimary(let a):
             effects.log(
-                .info, "failover.target_selected", "promote \(a.node): it is appointed primary",
+                .info, "failover.target_selected", "promote \(a.node): it is chosen as the primary",
                 fields.merging([
                     "not_chosen": latest.notChosen.map { "\($0.node): \($0.reason)" }.joined(separator: "; "),
                     "node": a.node.rawValue, "token": "\(a.token)", "timeline": "\(a.timeline)", "basis": a.basis.rawValue,
@@ -98,7 +98,7 @@ extension PolicyDecision {
         guard case .assignPrimary(let a) = command else { return [] }
         let lossless = a.certificate?.provenZero ?? true
         let chosen = DecisionRecord.Candidate(
-            node: a.node, isChosen: true, reason: lossless ? "SE4: proven lossless" : "SE6: the best without proof")
+            node: a.node, isChosen: true, reason: lossless ? "SE4: proven lossless" : "SE6: the best candidate, not proven lossless")
         return [chosen] + notChosen.map { DecisionRecord.Candidate(node: $0.node, reason: $0.reason) }
     }
 }

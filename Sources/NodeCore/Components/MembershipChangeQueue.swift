@@ -46,7 +46,7 @@ struct MembershipChangeQueue: Sendable {
         guard now.since(add.since) <= Self.timeout else {
             adds.removeFirst()
             let message: String = "adding \"\(add.record.name)\" did not finish in 30 s"
-            return .answer(id: add.id, .failure(BastionError(.timeout, message, hint: "look at `pgbastion peer list`")))
+            return .answer(id: add.id, .failure(BastionError(.timeout, message, hint: "see `pgbastion peer list`")))
         }
         let server = ServerID(rawValue: add.record.memberID.rawValue)
         let known: NodeRecord? = state.nodes[add.record.name]
@@ -76,7 +76,7 @@ struct MembershipChangeQueue: Sendable {
         guard let removal = removals.first else { return nil }
         guard now.since(removal.since) <= Self.timeout else {
             let message: String = "removing \"\(removal.record.name)\" did not finish in 30 s"
-            return finishRemoval(.failure(BastionError(.timeout, message, hint: "look at `pgbastion peer list`")))
+            return finishRemoval(.failure(BastionError(.timeout, message, hint: "see `pgbastion peer list`")))
         }
         let server = ServerID(rawValue: removal.record.memberID.rawValue)
         if server == raft.id, raft.membership.voters.count > 1 { return .leaveLeadership(removals.removeFirst()) }

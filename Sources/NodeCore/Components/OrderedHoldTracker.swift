@@ -41,10 +41,10 @@ struct OrderedHoldTracker: Sendable {
             return .failure(
                 .refusal(
                     "node.is_primary", "node \"\(observed.identity.name)\" does not serve as the primary",
-                    "a hold keeps the primary of its own node; see `pgbastion leader` and `pgbastion status`"))
+                    "a restart hold applies only to the primary's node; see `pgbastion status`"))
         }
         guard state.leases.mode == .timed else {
-            let summary = "there is one data node: its lease has no end and nobody can be promoted"
+            let summary = "there is one data node: its lease does not expire, and there is no failover"
             return .success(ClusterReply(alreadySo: true, summary: summary))
         }
         guard state.operation == nil else { return .failure(observed.changeChecks.operationInProgress) }
@@ -63,11 +63,11 @@ struct OrderedHoldTracker: Sendable {
         guard let hold = pending else { return nil }
         if guardStatus?.holdID == hold.holdID {
             pending = nil
-            return .answer(id: hold.replyID, .success(ClusterReply(summary: "nobody is promoted for \(hold.milliseconds / 1000) s")))
+            return .answer(id: hold.replyID, .success(ClusterReply(summary: "failover is suppressed for \(hold.milliseconds / 1000) s")))
         }
         guard holdsServingLease(state: state, guardStatus: guardStatus), now.since(hold.since) < .seconds(5) else {
             pending = nil
-            let error = BastionError(.unavailable, "the leader granted no restart hold within 5 s", hint: "see `pgbastion raft status`")
+            let error = BastionError(.unavailable, "no restart hold was granted within 5 s", hint: "see `pgbastion raft status`")
             return .answer(id: hold.replyID, .failure(error))
         }
         guard hold.askedAt.map({ now.since($0) >= .milliseconds(300) }) ?? true else { return nil }

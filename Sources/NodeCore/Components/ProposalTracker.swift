@@ -46,7 +46,7 @@ struct ProposalTracker: Sendable {
         guard let pending = awaitingReply.removeValue(forKey: index) else { return nil }
         var reply: PendingProposal.Reply = pending.reply
         guard pending.term == term else {
-            return (reply.id, .failure(BastionError(.unavailable, "the request was lost in a change of leader", hint: "try again")))
+            return (reply.id, .failure(BastionError(.unavailable, "the request was lost in a change of Raft leader", hint: "try again")))
         }
         if case .rejected(let rule, let reason) = result {
             guard reply.rejectionMeansAlreadySo else { return (reply.id, .failure(Self.rejection(rule: rule, reason: reason))) }
@@ -81,12 +81,12 @@ extension ProposalRefusal {
         switch self {
         case .notLeader:
             BastionError(
-                .notLeader, "this node is not the leader",
-                hint: leader.map { "ask \"\($0)\", the leader" } ?? "wait with `pgbastion wait leader`")
-        case .busy: BastionError(.busy, "the leader has too many uncommitted entries", hint: "try again in a second")
+                .notLeader, "this node is not the Raft leader",
+                hint: leader.map { "ask \"\($0)\", the Raft leader" } ?? "wait with `pgbastion wait leader`")
+        case .busy: BastionError(.busy, "the Raft leader has too many uncommitted entries", hint: "try again in a second")
         case .tooLarge: BastionError(.tooLarge, "the request is larger than one entry may be (256 KiB)")
         case .transferring:
-            BastionError(.busy, "leadership is being transferred", hint: "try again in a second")
+            BastionError(.busy, "Raft leadership is being transferred", hint: "try again in a second")
         }
     }
 }

@@ -73,10 +73,10 @@ struct StateMarkTracker: Sendable {
         let names = reports.values.filter { $0.report.stateMark?.index == own.index && $0.report.stateMark?.sha256 != own.sha256 }
             .map(\.report.node.rawValue).sorted().joined(separator: ", ")
         effects.log(
-            .error, "state_digest_mismatch", "the replicated state of \(names) differs from the leader's at index \(own.index)",
+            .error, "state_digest_mismatch", "the replicated state of \(names) differs from the Raft leader's at index \(own.index)",
             ["rule": "CS6", "index": "\(own.index)"])
         return DecisionRecord(
             at: wallTime, kind: "state.digest_mismatch", rules: ["CS6"],
-            text: "the state of \(names) differs from the leader's at index \(own.index)")
+            text: "the state of \(names) differs from the Raft leader's at index \(own.index)")
     }
 }

@@ -77,7 +77,7 @@ struct VirtualIPController: Sendable {
             if isRestoring {
                 .drop(reason: "the cluster was restored, and no primary serves yet")
             } else if isHandingOver || isTransferring {
-                .drop(reason: "leadership is being handed over")
+                .drop(reason: "Raft leadership is being transferred")
             } else {
                 lease.leaderClaim(isReady: isReady, now: now)
             }
@@ -137,7 +137,7 @@ struct VirtualIPController: Sendable {
                 fields.merging(["reason": reason]) { a, _ in a })
         }
         if let other = status.duplicateMAC, other != before?.duplicateMAC {
-            effects.log(.warning, "vip.duplicate", "somebody else answers for the virtual IP", fields.merging(["mac": other]) { a, _ in a })
+            effects.log(.warning, "vip.duplicate", "another host answers for the virtual IP", fields.merging(["mac": other]) { a, _ in a })
         }
     }
 
@@ -207,7 +207,7 @@ struct VirtualIPController: Sendable {
     // MARK: Handing over
 
     mutating func beginHandOver(to target: ServerID?, reply: UInt64?, now: ClockStamp, effects: inout [NodeEffect]) {
-        issue(.drop(reason: "leadership is being handed over"), effects: &effects)
+        issue(.drop(reason: "Raft leadership is being transferred"), effects: &effects)
         handOver = HandOver(target: target, reply: reply, since: now, order: order?.number ?? 0)
     }
 

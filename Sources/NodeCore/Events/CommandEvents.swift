@@ -23,7 +23,7 @@ enum CommandEvents {
         case .assignPrimary(let a):
             if a.memberID == identity.memberID {
                 effects.log(
-                    .info, "agent.promote", "promote: this node is appointed primary", fields.merging(["token": "\(a.token)"]) { a, _ in a }
+                    .info, "agent.promote", "promote: this node becomes the primary", fields.merging(["token": "\(a.token)"]) { a, _ in a }
                 )
             }
         case .raiseFeatures:

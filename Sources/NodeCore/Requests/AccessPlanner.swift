@@ -32,7 +32,7 @@ struct AccessPlanner: RequestPlanner {
         case .begin(let generation, let retiring):
             reviewRotation(&review)
             if let refusal = review.refusal { return .refuse(refusal) }
-            guard let offer else { return .refuse(BastionError(.busy, "the leader has not generated the new secrets", hint: "try again")) }
+            guard let offer else { return .refuse(BastionError(.busy, "the new secrets are not generated yet", hint: "try again")) }
             return change(.beginRotation(generation: generation, offer, retiring: retiring), rules: ["RA23"], summary: "rotation begun")
         case .finish(let generation, let confirmed):
             if state.secrets?.generation == generation, state.secrets?.isFinished == true { return alreadySo("rotation finished") }

@@ -51,7 +51,7 @@ struct FailoverPlanner: RequestPlanner {
         review.steps = ["fence \(primary.node) and prove it", "promote \(next)", "send writes to \(next)"]
         if let target, let old = observed.reports[primary.node]?.report.facts?.server, let new = observed.reports[target]?.report {
             let lost = SlotForecast.fates(of: old, on: new, under: primary.token).filter { $0.state != .ready }
-            review.steps += lost.map { "note: logical slot \($0.slot) is not ready on \(target): its consumer may have to begin anew" }
+            review.steps += lost.map { "note: logical slot \($0.slot) is not ready on \(target): its consumer may have to resynchronize" }
         }
         if observed.answers(primary) { review.steps.append("note: \(primary.node) serves; `pgbastion switchover` is lossless and shorter") }
     }

@@ -58,7 +58,7 @@ struct MembershipPlanner: RequestPlanner {
         review.ask("peer.reachable", nil)
         review.steps = [
             known == nil ? "add \(name) at \(place) as a learner" : "replace the entry of \(name) by \(place), as a learner",
-            learnerOnly ? "it stays a learner" : "make it a voter when it caught up",
+            learnerOnly ? "it stays a learner" : "make it a voter once it has caught up",
         ]
         if let known, known.memberID == peer.memberID {
             let same = known.host == host && known.raftPort == port && observed.raft.membership.contains(server)
@@ -108,7 +108,7 @@ struct MembershipPlanner: RequestPlanner {
             &review, node: observed.factCollector.facts(of: node), force: force,
             movesPrimary: metadata.overrides.contains("node.not_primary"))
         if observed.isPrimaryNode(name) { review.steps.append("fail over to another node: \(name) is the primary") }
-        if server == observed.raft.id { review.steps.append("move leadership away from \(name)") }
+        if server == observed.raft.id { review.steps.append("move Raft leadership away from \(name)") }
         review.steps.append("remove \(name), and drop its replication slots on the others")
         if let refusal = review.refusal { return .refuse(refusal) }
         // Whoever may move the primary has done so before this request.
@@ -124,12 +124,12 @@ struct MembershipPlanner: RequestPlanner {
                 return .refuse(.refusal("peer.is_voter", "node \"\(to)\" is not a voter", nil))
             }
             if target == observed.raft.id {
-                return .reply(ClusterReply(alreadySo: true, summary: "\"\(to)\" is the leader", leader: to))
+                return .reply(ClusterReply(alreadySo: true, summary: "\"\(to)\" is the Raft leader", leader: to))
             }
         }
         guard state.operation == nil || state.operation?.phase == .settle else { return .refuse(observed.changeChecks.operationInProgress) }
         review.ask("peer.is_voter", nil)
-        review.steps = ["move leadership from \(observed.identity.name) to \(to?.rawValue ?? "the best caught-up voter")"]
+        review.steps = ["move Raft leadership from \(observed.identity.name) to \(to?.rawValue ?? "the best caught-up voter")"]
         return .transferLeadership(to: to.flatMap { state.nodes[$0] })
     }
 }

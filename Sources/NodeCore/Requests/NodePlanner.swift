@@ -22,7 +22,7 @@ struct NodePlanner: RequestPlanner {
     func undrain(_ node: NodeName, review: inout ChangeReview) -> RequestDecision {
         guard let record = state.nodes[node] else { return .refuse(notFound(node)) }
         guard record.drained else { return alreadySo("\(node) is not drained") }
-        review.steps = ["lead sessions to \(node) again"]
+        review.steps = ["route sessions to \(node) again"]
         return change(.setDrained(node: node, drained: false), rules: ["PX3"], summary: "\(node) is back in routing")
     }
 
@@ -34,7 +34,7 @@ struct NodePlanner: RequestPlanner {
         if observed.isPrimaryNode(node) {
             review.steps += [
                 "end the lease and the server of \(node), and prove it; sessions are cut",
-                state.paused == nil ? "promote another node when one can be proven" : "promote nobody: automatic failover is paused",
+                state.paused == nil ? "promote another node if one is proven lossless" : "no promotion: automatic failover is paused",
             ]
         }
         if let refusal = review.refusal { return .refuse(refusal) }

@@ -14,7 +14,7 @@ struct PausePlanner: RequestPlanner {
         case .failover, .switchover, .restart, .reinitialize, .promoteStandby, .demoteToStandby:
             return .refusal(
                 "one_primary", "the cluster was restored, and no primary serves yet",
-                "name the node with the data that counts: `pgbastion resume --accept-primary NODE`")
+                "name the node to promote: `pgbastion resume --accept-primary NODE`")
         default: return nil
         }
     }
@@ -46,7 +46,7 @@ struct PausePlanner: RequestPlanner {
                 .refusal(
                     "one_primary", "\(found) runs a writable PostgreSQL of this cluster, and exactly one has to after a restore",
                     verified.isEmpty
-                        ? "name the node with the data that counts: `pgbastion resume --accept-primary NODE`"
+                        ? "name the node to promote: `pgbastion resume --accept-primary NODE`"
                         : "stop PostgreSQL on all but one"))
         }
         let open = state.barrier?.open.filter { $0 != primary } ?? []
@@ -55,7 +55,7 @@ struct PausePlanner: RequestPlanner {
             return .refuse(
                 .refusal(
                     "one_primary", "it is not known whether \(names) still runs a writable PostgreSQL",
-                    "run `pgbastion node reset` there and add it again, or say that it is off: "
+                    "run `pgbastion node reset` there and add it again, or confirm that it is down: "
                         + "`pgbastion resume --accept-primary \(primary)`"))
         }
         return accept(primary, review: &review)
@@ -102,7 +102,7 @@ struct PausePlanner: RequestPlanner {
         }
         for dead in assumeDead where state.nodes[dead] == nil && barrier.nodes[dead] == nil { return notFound(dead) }
         if assumeDead.contains(node) {
-            return .refusal("one_primary", "node \"\(node)\" cannot be accepted and assumed to be off", nil)
+            return .refusal("one_primary", "node \"\(node)\" cannot be both accepted and assumed down", nil)
         }
         if record.standing == .fenced {
             return .refusal(

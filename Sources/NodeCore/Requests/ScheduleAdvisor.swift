@@ -48,7 +48,7 @@ struct ScheduleAdvisor {
         }
         if steps.isEmpty, let reason = state.reasonObsolete(plan) { return .end(.refused, reason) }
         let isLate: Bool = steps.isEmpty && observed.wallTime - plan.at > PlannedChange.patienceMilliseconds
-        if isLate, plan.message.isEmpty { return .end(.refused, "given up: nobody could begin it within 5 min") }
+        if isLate, plan.message.isEmpty { return .end(.refused, "abandoned: it could not be started within 5 min") }
         switch nextStep(of: plan, after: steps) {
         case .nothing(let why): return .end(.done, steps.isEmpty ? why : summary(steps))
         case .waits(let why): return postpone(plan, after: steps, because: why)
@@ -63,7 +63,7 @@ struct ScheduleAdvisor {
         let since: Int64 = steps.last?.endedAt ?? plan.at
         if observed.wallTime - since > PlannedChange.patienceMilliseconds {
             let done: String = steps.isEmpty ? "" : "; \(summary(steps))"
-            return .end(steps.isEmpty ? .refused : .failed, "given up after 5 min: \(why)\(done)")
+            return .end(steps.isEmpty ? .refused : .failed, "abandoned after 5 min: \(why)\(done)")
         }
         return isRecorded && plan.message.isEmpty && steps.isEmpty ? .recordRefusal(why) : .wait
     }

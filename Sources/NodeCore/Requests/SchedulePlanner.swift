@@ -21,7 +21,7 @@ struct SchedulePlanner: RequestPlanner {
     ) -> RequestDecision {
         if let refusal = UpgradeReadiness.refusalOfPlans(in: state) { return .refuse(refusal) }
         if let key = metadata.idempotencyKey, let known = state.plans?.last(where: { $0.requestID == key }) {
-            let summary = "\(known.action.text) was planned for \(known.beginText)"
+            let summary = "\(known.action.text) was scheduled for \(known.beginText)"
             return .reply(ClusterReply(operationID: known.id, summary: summary, leader: observed.identity.name))
         }
         if let node = action.node {
@@ -40,10 +40,10 @@ struct SchedulePlanner: RequestPlanner {
         if at == nil, case .nothing(let why) = next {
             return .reply(ClusterReply(alreadySo: true, summary: why, leader: observed.identity.name))
         }
-        review.ask("plan.time", plan.at >= observed.wallTime, or: "\(plan.beginText) is over", "give a time that is to come, or `+2h`")
+        review.ask("plan.time", plan.at >= observed.wallTime, or: "\(plan.beginText) is in the past", "give a future time, or `+2h`")
         foresee(next, of: plan, beginsNow: at == nil, judge: judge, review: &review)
         if let refusal = review.refusal { return .refuse(refusal) }
-        let summary = at == nil ? "\(action.text) began" : "\(action.text) is planned for \(plan.beginText)"
+        let summary = at == nil ? "\(action.text) began" : "\(action.text) is scheduled for \(plan.beginText)"
         return .propose(
             .addPlan(plan), rules: ["D9"],
             reply: ClusterReply(operationID: plan.id, summary: summary, leader: observed.identity.name))
@@ -61,11 +61,11 @@ struct SchedulePlanner: RequestPlanner {
             (objection, review.steps, review.target) = (judged.refusal, judged.steps, judged.target)
         case .waits(let why): objection = .refusal("node.healthy", why, "see `pgbastion status`")
         case .soon: review.steps = ["restart the first server whose settings wait for it"]
-        case .nothing(let why): review.steps = ["nothing, if it were now: \(why)"]
+        case .nothing(let why): review.steps = ["nothing, if it ran now: \(why)"]
         }
         if beginsNow {
             if let objection { review.ask(objection.checks.first?.id ?? "node.healthy", objection) }
-            if plan.action.hasSeveralSteps { review.steps.append("go on with the next server, the primary last") }
+            if plan.action.hasSeveralSteps { review.steps.append("continue with the next server, the primary last") }
         } else {
             if let objection { review.steps = ["note: now it would be refused: \(objection.checks.first?.actual ?? objection.message)"] }
             review.steps.insert("begin at \(plan.beginText), if the checks allow it then; try for 5 min", at: 0)
@@ -74,7 +74,7 @@ struct SchedulePlanner: RequestPlanner {
 
     func cancel(_ plan: String, review: inout ChangeReview) -> RequestDecision {
         guard let found = state.plans?.last(where: { $0.id == plan }) else {
-            return .refuse(BastionError(.notFound, "plan \"\(plan)\" is not known", hint: "see `pgbastion plan list`"))
+            return .refuse(BastionError(.notFound, "scheduled operation \"\(plan)\" is not known", hint: "see `pgbastion plan list`"))
         }
         if found.status == .cancelled {
             return .reply(ClusterReply(alreadySo: true, summary: "\(plan) was cancelled"))

@@ -17,7 +17,7 @@ struct SettingsPlanner: RequestPlanner {
         }
         let changes = set.contains { present[$0.key] != $0.value } || unset.contains { present[$0] != nil }
         guard changes else {
-            return .reply(ClusterReply(alreadySo: true, summary: "the settings are so already"))
+            return .reply(ClusterReply(alreadySo: true, summary: "the settings already have these values"))
         }
         if let refusal = PostgresParameterRules.refusal(set: Set(set.keys), unset: Set(unset), overrides: Set(metadata.overrides)) {
             return .refuse(refusal)

@@ -26,7 +26,7 @@ struct SwitchoverPlanner: RequestPlanner {
         return missing.map { "bring logical slot \($0) to \(target), which may restart its server" } + [
             "checkpoint on \(primary)", "hold new transactions", "stop \(primary)", "confirm that \(target) has the last record",
             "promote \(target)", "release the held transactions", "re-attach \(primary) as a replica",
-        ] + slots.map { "the consumer of logical slot \($0.slot) \($0.state == .impossible ? "must begin anew" : "goes on")" }
+        ] + slots.map { "the consumer of logical slot \($0.slot) \($0.state == .impossible ? "must resynchronize" : "continues")" }
             + readinessNotes(from: primary, to: target) + accessNotes(from: primary, to: target)
     }
 

@@ -10,9 +10,9 @@ struct TagPlanner: RequestPlanner {
         guard let record = state.nodes[node], !record.isFormerMember else { return .refuse(notFound(node)) }
         let changed = record.tagged(set, removed)
         guard changed.orderedTags != record.orderedTags else {
-            return .reply(ClusterReply(alreadySo: true, summary: "the tags of \(node) are so already"))
+            return .reply(ClusterReply(alreadySo: true, summary: "the tags of \(node) already have these values"))
         }
-        review.ask("node.has_data", record.kind == .data, or: "node \"\(node)\" is a witness: it has no part that tags could change")
+        review.ask("node.has_data", record.kind == .data, or: "node \"\(node)\" is a witness: tags have no effect on it")
         review.ask("members.upgraded", UpgradeReadiness.refusalOfTags(in: state))
         let source = changed.tags.replicatefrom
         let isNew = source != nil && source != record.tags.replicatefrom

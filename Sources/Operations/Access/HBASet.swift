@@ -123,7 +123,7 @@ package enum HBAUnsetOperation: CatalogueOperation {
     package static let definition: OperationDefinition = OperationDefinition(
         name: "hba.unset", summary: "stop replicating the access rules",
         discussion: """
-            No file changes. Nodes that join later keep their own files, or take those in the clone. The proxies go on applying each \
+            No file changes. Nodes that join later keep their own files, or take those in the clone. The proxies keep applying each \
             server's rules, and differences between nodes are still reported. Needs an `admin` token.
             """,
         risk: .disruptive, scope: .leader, checks: ["upgrade.finalized"], errorCodes: [.preconditionFailed, .noLeader, .locked],
@@ -145,7 +145,7 @@ package enum HBAEnforceOperation: CatalogueOperation {
     package static let definition: OperationDefinition = OperationDefinition(
         name: "hba.enforce", summary: "make the proxies apply the access rules to each client's own address",
         discussion: """
-            New clusters enforce their rules from the start. In an upgraded cluster, look at `pgbastion hba refusals` first: those clients \
+            New clusters enforce their rules from the start. In an upgraded cluster, see `pgbastion hba refusals` first: those clients \
             will be refused. Open sessions are not affected. Needs an `admin` token.
             """,
         parameters: [ParameterDefinition(name: "off", kind: .flag, help: "only report who would be refused")],

@@ -36,7 +36,7 @@ package enum BackupOperations {
             standard output. Off-site copies need rclone; each is read back and compared.
             """,
         parameters: [
-            ParameterDefinition(name: "series", kind: .text, help: "archives of one series replace one another", defaultText: "default"),
+            ParameterDefinition(name: "series", kind: .text, help: "retention applies to each series separately", defaultText: "default"),
             ParameterDefinition(
                 name: "label", kind: .textList, help: "KEY=VALUE kept in the manifest; may be repeated", example: "change=1234"),
             ParameterDefinition(
@@ -45,23 +45,23 @@ package enum BackupOperations {
             ParameterDefinition(
                 name: "encrypt_to", kind: .textList, help: "age public key or file of keys, instead of backup.encrypt_to; may be repeated"),
             ParameterDefinition(name: "all_nodes", kind: .flag, help: "every node stores one in its own configured locations"),
-            ParameterDefinition(name: "keep", kind: .flag, help: "never remove this archive"),
+            ParameterDefinition(name: "keep", kind: .flag, help: "never delete this backup"),
             ParameterDefinition(name: "note", kind: .text, help: "why it is kept"),
             ParameterDefinition(name: "no_prune", kind: .flag, help: "remove nothing"),
             ParameterDefinition(
                 name: "retention", kind: .duration, help: "replaces backup.retention.keep_within for this run", example: "7d"),
             ParameterDefinition(name: "no_config", kind: .flag, help: "leave the configuration file out"),
             ParameterDefinition(name: "no_runbooks", kind: .flag, help: "leave the site's runbooks out"),
-            ParameterDefinition(name: "stale", kind: .flag, help: "take what any node knows, without asking the leader"),
+            ParameterDefinition(name: "stale", kind: .flag, help: "back up the local state, without a Raft leader"),
             ParameterDefinition(name: "offline", kind: .flag, help: "read the Raft directory of a stopped daemon"),
-            ParameterDefinition(name: "data_dir", kind: .text, help: "with --offline: the directory instead of raft.data_dir"),
+            ParameterDefinition(name: "data_dir", kind: .text, help: "with --offline: read this directory instead of raft.data_dir"),
             ParameterDefinition(
                 name: "assume_committed", kind: .flag, help: "with --offline: also entries not known to be committed"),
-            ParameterDefinition(name: "if_leader", kind: .flag, help: "do nothing on a node that does not lead"),
+            ParameterDefinition(name: "if_leader", kind: .flag, help: "do nothing unless this node is the Raft leader"),
             ParameterDefinition(
-                name: "once_per", kind: .duration, help: "do nothing when a node has stored one in this window", example: "1d"),
+                name: "once_per", kind: .duration, help: "do nothing if any node has stored one in this period", example: "1d"),
             ParameterDefinition(name: "leader_wait", kind: .duration, help: "how long to wait for a Raft leader", defaultText: "20s"),
-            ParameterDefinition(name: "splay", kind: .duration, help: "wait a random part of this time first", example: "5m"),
+            ParameterDefinition(name: "splay", kind: .duration, help: "first wait a random time up to this", example: "5m"),
             ParameterDefinition(name: "lock_wait", kind: .duration, help: "how long to wait for another backup or prune", example: "30s"),
         ],
         risk: .reversible, scope: .offline, isIdempotent: false,
@@ -75,7 +75,7 @@ package enum BackupOperations {
         name: "backup.list", summary: "list the local and off-site backups",
         parameters: [
             directory, ParameterDefinition(name: "series", kind: .text, help: "only this series"),
-            ParameterDefinition(name: "all", kind: .flag, help: "also other clusters, unsealed and quarantined archives"),
+            ParameterDefinition(name: "all", kind: .flag, help: "include other clusters, and incomplete or quarantined backups"),
         ],
         scope: .offline, errorCodes: [.io], examples: ["pgbastion backups", "pgbastion backup list --all"], aliases: ["backups"])
 
@@ -87,22 +87,22 @@ package enum BackupOperations {
 
     package static let verify = OperationDefinition(
         name: "backup.verify", summary: "verify backups: hashes, format, state",
-        discussion: "Changes nothing unless --quarantine is given. Ends with 2 when an archive that is right has no sidecar.",
+        discussion: "Changes nothing unless --quarantine is given. Exits with status 2 if a valid backup has no checksum file.",
         parameters: [
             ParameterDefinition(
                 name: "archive", kind: .textList, help: "path, URL, id, latest, latest-verified or @TIME; default latest", position: 0),
             ParameterDefinition(name: "latest", kind: .flag, help: "the newest good backup (the default)"),
-            ParameterDefinition(name: "all", kind: .flag, help: "every archive in the directory"),
+            ParameterDefinition(name: "all", kind: .flag, help: "every backup in the directory"),
             ParameterDefinition(
                 name: "level", kind: .choice, help: "quick: only the hash of the file", defaultText: "full", choices: ["quick", "full"]),
-            ParameterDefinition(name: "quarantine", kind: .flag, help: "put archives that fail aside"), directory, identity,
+            ParameterDefinition(name: "quarantine", kind: .flag, help: "quarantine backups that fail"), directory, identity,
         ],
         scope: .offline, errorCodes: [.integrity, .invalidData, .notFound],
         examples: ["pgbastion backup verify", "pgbastion backup verify --all --level quick"])
 
     package static let prune = OperationDefinition(
         name: "backup.prune", summary: "remove the backups that the retention policy no longer keeps",
-        discussion: "With --dry-run every archive is listed with the decision and the rules it comes from.",
+        discussion: "--dry-run lists every backup with the decision and its retention rules.",
         parameters: [
             directory, ParameterDefinition(name: "series", kind: .text, help: "only this series"),
             ParameterDefinition(name: "retention", kind: .duration, help: "replaces backup.retention.keep_within for this run"),

@@ -27,7 +27,7 @@ package enum BackupRecordsOperation: CatalogueOperation {
         package var names: [String] { records.map(\.id) }
     }
 
-    package static let definition = OperationDefinition(name: "backup.records", summary: "list what the cluster knows of its backups")
+    package static let definition = OperationDefinition(name: "backup.records", summary: "list the backups recorded in the cluster")
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         Output(records: await context.gateway.view().backups.reversed().map(Output.Row.init))

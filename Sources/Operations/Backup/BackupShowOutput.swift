@@ -96,7 +96,7 @@ package struct BackupShowOutput: OperationOutput {
         var all: [String] = []
         if source.mode == "stale" { all.append("the state is stale\(source.staleSeconds.map { ", \($0) s old when it was taken" } ?? "")") }
         if source.assumedCommitted { all.append("entries were assumed to be committed") }
-        if archive?.isSealed == false { all.append("there is no sidecar") }
+        if archive?.isSealed == false { all.append("the checksum file is missing") }
         return all
     }
     package var text: String {
@@ -110,7 +110,7 @@ package struct BackupShowOutput: OperationOutput {
         }
         table.add("position", "term \(raft.term), index \(raft.index)")
         table.add("members", (raft.voters + raft.learners.map { "\($0) (learner)" }).joined(separator: ", "))
-        table.add("digest", "\(state.sha256) agreed by \(state.agreedBy.isEmpty ? "nobody" : state.agreedBy.joined(separator: ", "))")
+        table.add("digest", "\(state.sha256) agreed by \(state.agreedBy.isEmpty ? "no node" : state.agreedBy.joined(separator: ", "))")
         table.add("primary", "\(postgres.primary ?? "-"), timeline \(postgres.timeline.map { "\($0)" } ?? "-")")
         if let archive { table.add("file", "\(archive.path) (\(SizeValue(bytes: UInt64(clamping: archive.sizeBytes))))") }
         var lines = [table.text, "", "contains:"]

@@ -32,7 +32,7 @@ package struct OperationEnvelope: Sendable {
         value.setMember("node", .string(heading.node.rawValue))
         value.setMember("stale_seconds", .decimal(heading.staleSeconds))
         if heading.staleSeconds > 0 {
-            warnings = ["no contact with a leader for \(DecimalText.age(heading.staleSeconds)); this may be out of date"]
+            warnings = ["no contact with a Raft leader for \(DecimalText.age(heading.staleSeconds)); this may be out of date"]
         }
     }
 

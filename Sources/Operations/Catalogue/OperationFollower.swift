@@ -18,7 +18,7 @@ enum OperationFollower {
     static func timeout(_ id: String, limit: Duration) -> BastionError {
         BastionError(
             .timeout, "operation \"\(id)\" did not finish within \(DurationValue(limit))",
-            detail: "It was accepted and goes on in the cluster.", hint: "run `pgbastion op wait \(id)`",
+            detail: "It was accepted and continues in the cluster.", hint: "run `pgbastion op wait \(id)`",
             operationID: id)
     }
 }
@@ -43,7 +43,7 @@ extension OperationView {
         case .running, .succeeded: nil
         case .undone:
             BastionError(
-                .failed, "\(kind) failed and was undone: \(message)", detail: "The cluster is as it was before.",
+                .failed, "\(kind) failed and was undone: \(message)", detail: "The cluster is unchanged.",
                 operationID: id)
         case .failed:
             // Past the promotion, or the demotion, something has changed for good (exit 7).

@@ -6,7 +6,7 @@ enum PlanFollower {
     static func summary(_ reply: ClusterReply, _ time: PlannedTime, now: String) -> String {
         guard reply.plan == nil, let id = reply.operationID else { return reply.summary }
         let wait = Double(time.milliseconds) / 1000 - (Timestamp.seconds(now) ?? 0)
-        return "\(reply.summary), in \(DecimalText.age(wait)); take it back with `pgbastion plan cancel \(id)`"
+        return "\(reply.summary), in \(DecimalText.age(wait)); cancel it with `pgbastion plan cancel \(id)`"
     }
 
     /// - Returns: nil when nobody wants to wait.
@@ -18,7 +18,7 @@ enum PlanFollower {
         }
         guard let ended else {
             throw BastionError(
-                .timeout, "\(id) did not end within \(DurationValue(limit))", detail: "It was accepted and goes on in the cluster.",
+                .timeout, "\(id) did not end within \(DurationValue(limit))", detail: "It was accepted and continues in the cluster.",
                 hint: "see `pgbastion plan list`", operationID: id)
         }
         guard ended.state == PlannedChange.Status.done.rawValue else {

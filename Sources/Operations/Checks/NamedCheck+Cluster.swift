@@ -3,7 +3,7 @@ import ClusterModel
 /// Checks of the whole cluster.
 extension NamedCheck {
     static let cluster = [
-        NamedCheck("cluster.has_quorum", "a majority of the voters works together and has a leader", refusal: .noLeader) { asked in
+        NamedCheck("cluster.has_quorum", "the cluster has quorum and a Raft leader", refusal: .noLeader) { asked in
             let state = asked.state
             guard try state.flag("raft.has_quorum") else {
                 let voters = [state.find("raft.voters_reachable"), state.find("raft.voters")].compactMap { $0?.integer }
@@ -11,7 +11,7 @@ extension NamedCheck {
                 return state.fail("raft.has_quorum", "the cluster has no quorum\(said)", expected: "be true")
             }
             guard let leader = state.string("raft.leader") else {
-                return state.fail("raft.leader", "the cluster has no leader", expected: "be present")
+                return state.fail("raft.leader", "the cluster has no Raft leader", expected: "be present")
             }
             return state.pass("raft.leader", "\(leader) leads")
         },

@@ -23,11 +23,11 @@ extension NamedCheck {
             return try node.must(
                 "healthy", be: true, "\(node.name) is healthy", or: "node \(node.name) is not healthy: \(state)")
         },
-        NamedCheck("node.can_restart", "the node's readiness check finds nothing against a restart", [.ofCheck("node")]) { asked in
+        NamedCheck("node.can_restart", "the node's readiness check allows a restart", [.ofCheck("node")]) { asked in
             let node = try asked.node()
             return node.result(
                 "assessment.restart_obstacle", objection: try asked.facts(of: node).restartObjection,
-                "nothing is known against restarting \(node.name)", expected: "be absent")
+                "no problem prevents restarting \(node.name)", expected: "be absent")
         },
         NamedCheck("node.is_replica", "the node is a replica", [.ofCheck("node")]) { asked in
             let node = try asked.node()
@@ -49,10 +49,10 @@ extension NamedCheck {
         NamedCheck("peer.reachable", "the daemon at the address answers and has no other cluster", [.ofCheck("address", .address)]) {
             try isReachable($0)
         },
-        NamedCheck("peer.version", "the daemon at the address has a version that fits", [.ofCheck("address", .address)]) { asked in
+        NamedCheck("peer.version", "the daemon at the address has a compatible version", [.ofCheck("address", .address)]) { asked in
             let address = asked.text("address")
             guard let text = probed(asked)?.string("version") else {
-                return ConditionResult(.pass, "nobody asked \(address) for its version yet; the operation does")
+                return ConditionResult(.pass, "the version of \(address) is unknown until the operation runs")
             }
             guard let theirs = SemanticVersion(text), let ours = SemanticVersion(try asked.state.text("versions.max")) else {
                 throw CheckEnd.unknown("versions.max")
@@ -68,7 +68,7 @@ extension NamedCheck {
                 "raft.voters_reachable", objection: asked.changeChecks.quorumObjection(without: try asked.facts(of: node)),
                 "the other voters are a majority that answers", expected: "be a majority without \(node.name)")
         },
-        NamedCheck("disk.room_for_clone", "the node's disk holds the primary's data once more", [.ofCheck("node")]) { asked in
+        NamedCheck("disk.room_for_clone", "the node has disk space for a clone", [.ofCheck("node")]) { asked in
             let node = try asked.node()
             let free = try node.size("data_free_bytes")
             let source = asked.state.node(asked.state.string("primary.name")) ?? node
@@ -111,7 +111,7 @@ extension NamedCheck {
 
     private static func isReachable(_ asked: CheckSubject) throws -> ConditionResult {
         let address = asked.text("address")
-        guard let member = probed(asked) else { return ConditionResult(.pass, "nobody asked \(address) yet; the operation does") }
+        guard let member = probed(asked) else { return ConditionResult(.pass, "\(address) is not contacted until the operation runs") }
         guard member.isTrue("reachable") else {
             return member.fail("reachable", "nothing answers at \(address)", actual: "false", expected: "be true")
         }

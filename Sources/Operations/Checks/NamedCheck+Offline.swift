@@ -7,7 +7,7 @@ extension NamedCheck {
     static let backups = [
         NamedCheck(
             "backup.fresh", "the newest good backup is younger than its limit (backup.max_age)",
-            [ParameterDefinition(name: "max_age", kind: .duration, help: "as old at most", defaultText: "26h")]
+            [ParameterDefinition(name: "max_age", kind: .duration, help: "maximum age", defaultText: "26h")]
         ) { asked in
             let limit = try asked.seconds("max_age")
             if asked.state.find("backup.count_good")?.integer == 0 {
@@ -21,25 +21,25 @@ extension NamedCheck {
                     "the last backup is \(DecimalText.age(age)) old, at most \(DecimalText.age(limit)) are allowed",
                     expected: "be <= \(limit)")
         },
-        NamedCheck("backup.exists", "there is a good archive with that name", [archive]) { asked in
+        NamedCheck("backup.exists", "a valid backup with that name exists", [archive]) { asked in
             let archive = asked.text("archive")
             // A file is looked at by the operation that reads it: the document knows only the catalogue.
             if archive.contains("/") {
                 return ConditionResult(.pass, "\(VisibleText.line(archive)) is a file; the operation verifies it")
             }
             let good = try asked.state.whole("backup.count_good")
-            guard good > 0 else { return asked.state.fail("backup.count_good", "there is no good archive", expected: "be >= 1") }
+            guard good > 0 else { return asked.state.fail("backup.count_good", "there is no valid backup", expected: "be >= 1") }
             return archive == "latest" && asked.state.find("backup.last_id") == nil
-                ? asked.state.fail("backup.last_id", "there is no last archive", expected: "be present")
-                : asked.state.pass("backup.count_good", "\(good) good archives are known")
+                ? asked.state.fail("backup.last_id", "there is no latest backup", expected: "be present")
+                : asked.state.pass("backup.count_good", "\(good) valid backups are known")
         },
-        NamedCheck("backup.writable", "the archive directory can be written") { asked in
+        NamedCheck("backup.writable", "the backup directory can be written") { asked in
             // A daemon does not tell it: then the backup finds out, before it changes anything.
             let closed = asked.nodes.filter { $0.isFalse("backup_writable") }.map(\.name).joined(separator: ", ")
             return closed.isEmpty
-                ? ConditionResult(.pass, "nothing stands against writing archives")
+                ? ConditionResult(.pass, "the backup directory is writable")
                 : asked.state.fail(
-                    "nodes[*].backup_writable", "the archive directory of \(closed) cannot be written", actual: "false",
+                    "nodes[*].backup_writable", "the backup directory of \(closed) cannot be written", actual: "false",
                     expected: "be true")
         },
     ]
@@ -55,7 +55,7 @@ extension NamedCheck {
         NamedCheck("service.stopped", "the daemon does not run here") {
             try $0.state.must("local.daemon_running", be: false, or: "the daemon runs on this machine")
         },
-        NamedCheck("data_dir.empty", "this node has no consensus data") { asked in
+        NamedCheck("data_dir.empty", "this node has no Raft state") { asked in
             let state = try asked.state.text("local.data_dir")
             return asked.state.judge(
                 "local.data_dir", ["missing", "empty"].contains(state), "the data directory is \(state)",
@@ -65,8 +65,8 @@ extension NamedCheck {
             try isSilent(asked) { $0.find("cluster_id") != nil || $0.isTrue("has_leader") }
         },
         NamedCheck("members.unreachable", "no other member answers") { try isSilent($0) { _ in true } },
-        NamedCheck("quorum.lost", "fewer than a majority of the members can be reached, and nobody leads") { try isQuorumLost($0) },
-        NamedCheck("system_id.matches", "this PostgreSQL belongs to the cluster of the archive", [archive]) { asked in
+        NamedCheck("quorum.lost", "no majority of the members is reachable, and there is no Raft leader") { try isQuorumLost($0) },
+        NamedCheck("system_id.matches", "this PostgreSQL belongs to the backup's cluster", [archive]) { asked in
             let field = "local.postgres.system_identifier"
             let own = try asked.state.text(field)
             // The archive's own identifier is compared by the operation; here, what else is known of the cluster.
@@ -94,7 +94,7 @@ extension NamedCheck {
         let others = try otherMembers(asked)
         let reachable = others.filter { $0.isTrue("reachable") }
         if let led = reachable.first(where: { $0.isTrue("has_leader") }) {
-            return led.fail("has_leader", "member \(led.name) knows a leader", expected: "be false")
+            return led.fail("has_leader", "member \(led.name) knows a Raft leader", expected: "be false")
         }
         // This node itself could be started again.
         let (all, present) = (others.count + 1, reachable.count + 1)

@@ -2,7 +2,7 @@ import ClusterModel
 
 /// Checks of the primary and of replication.
 extension NamedCheck {
-    private static let maxLag = ParameterDefinition(name: "max_lag", kind: .size, help: "as far behind at most", defaultText: "10MiB")
+    private static let maxLag = ParameterDefinition(name: "max_lag", kind: .size, help: "maximum replication lag", defaultText: "10MiB")
     private static let maxAge = ParameterDefinition(
         name: "max_age", kind: .duration, help: "the lag was measured within this time", defaultText: "10s")
 
@@ -60,7 +60,7 @@ extension NamedCheck {
                 "replay_paused", objection: try asked.facts(of: node).replayObjection, "replay runs on \(node.name)", expected: "be false")
         },
         NamedCheck(
-            "replica.has_logical_slots", "the consumers of the primary's logical slots go on when the replica takes over",
+            "replica.has_logical_slots", "the replica has all of the primary's logical slots",
             [.ofCheck("node")]
         ) { asked in
             let (node, primary) = (try asked.node(), try asked.primary())
@@ -71,12 +71,12 @@ extension NamedCheck {
                 "slots", missing.isEmpty, "\(node.name) has all of them (\(slots.count))",
                 or: "\(node.name) does not have logical slot \(missing.joined(separator: ", ")) yet", expected: "have them ready")
         },
-        NamedCheck("replica.can_take_over", "the replica's readiness check finds nothing against a promotion", [.ofCheck("node")]) {
+        NamedCheck("replica.can_take_over", "the replica's readiness check allows a promotion", [.ofCheck("node")]) {
             asked in
             let node = try asked.node()
             return node.result(
                 "assessment.takeover_obstacle", objection: try asked.facts(of: node).takeoverObjection,
-                "nothing is known against promoting \(node.name)", expected: "be absent")
+                "no problem prevents promoting \(node.name)", expected: "be absent")
         },
         NamedCheck(
             "standby.ready", "the cluster of the context follows this one closely",

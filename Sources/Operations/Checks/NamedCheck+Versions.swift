@@ -71,7 +71,7 @@ extension NamedCheck {
     private static func version(_ asked: CheckSubject) throws(CheckEnd) -> SemanticVersion {
         let text = asked.text("to")
         guard let version = SemanticVersion(text) else {
-            throw CheckEnd(result: ConditionResult(.fail, actual: text, "\"\(VisibleText.line(text))\" is no version"))
+            throw CheckEnd(result: ConditionResult(.fail, actual: text, "\"\(VisibleText.line(text))\" is not a version"))
         }
         return version
     }

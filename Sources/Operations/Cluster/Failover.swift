@@ -24,7 +24,7 @@ package enum FailoverOperation: CatalogueOperation {
                 name: "node", kind: .nodeName, help: "the new primary", position: 0, example: "node2"),
             ParameterDefinition(name: "to", kind: .nodeName, help: "the new primary", example: "node2"),
             ParameterDefinition(
-                name: "allow_data_loss", kind: .size, help: "promote although so much may be lost (destructive)",
+                name: "allow_data_loss", kind: .size, help: "maximum amount of WAL that may be lost (destructive)",
                 example: "1MiB", raisesRiskTo: .destructive),
             ParameterDefinition(
                 name: "allow_unknown_loss", kind: .flag, help: "promote the named node even if the loss cannot be bounded (destructive)",

@@ -7,7 +7,7 @@ package enum HealthOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "health", summary: "tell whether a node is healthy, and why not",
+        name: "health", summary: "report whether a node is healthy, and why not",
         discussion: "Exits 0 only when the status is ok, else 2.",
         parameters: [
             ParameterDefinition(

@@ -20,7 +20,7 @@ package enum LeaderOperation: CatalogueOperation {
         let view = await context.gateway.view()
         guard let leader = view.raft.leader else {
             throw BastionError(
-                .noLeader, "the cluster has no leader",
+                .noLeader, "the cluster has no Raft leader",
                 detail: "\(view.raft.votersReachable) of \(view.raft.voters) voters can be reached.",
                 hint: "wait with `pgbastion wait leader`")
         }

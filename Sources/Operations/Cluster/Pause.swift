@@ -12,11 +12,11 @@ package enum PauseOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "pause", summary: "switch automatic failover off, on all nodes",
+        name: "pause", summary: "disable automatic failover on all nodes (maintenance mode)",
         discussion: "Until `resume`, or for the time given. Manual operations work while paused.",
         parameters: [
             ParameterDefinition(
-                name: "for", kind: .duration, help: "end by itself after this time", example: "2h",
+                name: "for", kind: .duration, help: "resume automatically after this time", example: "2h",
                 limits: ParameterLimits(shortest: .seconds(1))),
             ParameterDefinition(
                 name: "reason", kind: .text, help: "kept in the state and shown by status", example: "maintenance",

@@ -14,18 +14,18 @@ package enum ResumeOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "resume", summary: "switch automatic failover on again",
+        name: "resume", summary: "enable automatic failover again",
         discussion: """
-            A cluster that was restored or recovered stays paused until it is known which node is its primary: the one that runs \
-            a writable PostgreSQL of this cluster, or the one named with --accept-primary. With that option the other former \
-            nodes count as off; those that come back have to be reset and added again.
+            A restored or recovered cluster stays paused until its primary is known: the node that runs a writable PostgreSQL of this \
+            cluster, or the one named with --accept-primary. With that option, the other former nodes are assumed down; if they return, \
+            they must be reset and added again.
             """,
         parameters: [
             ParameterDefinition(
                 name: "accept_primary", kind: .nodeName, help: "after a restore: the node to promote", example: "node1",
                 raisesRiskTo: .disruptive),
             ParameterDefinition(
-                name: "assume_dead", kind: .textList, help: "with --accept-primary: former nodes that will not come back writable",
+                name: "assume_dead", kind: .textList, help: "with --accept-primary: former nodes that are assumed down",
                 example: "node2"),
             ParameterDefinition(
                 name: "prefer_newest", kind: .flag, help: "with --accept-primary: promote another member instead if it has newer data"),

@@ -8,7 +8,7 @@ package enum StatusOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "status", summary: "show the cluster: leader, quorum, primary, replicas and their lag",
+        name: "status", summary: "show the cluster: Raft leader, quorum, primary, replicas and their lag",
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "only this node", example: "node2"),
             ParameterDefinition(
@@ -168,7 +168,7 @@ package struct StatusOutput: OperationOutput {
         if !view.raft.hasQuorum {
             findings.append("no quorum: \(view.raft.votersReachable) of \(view.raft.voters) voters")
         }
-        if view.raft.leader == nil { findings.append("no leader") }
+        if view.raft.leader == nil { findings.append("no Raft leader") }
         if let standby = view.standby {
             if !standby.isStreaming { findings.append("no node streams from \(standby.upstream.address), which this cluster follows") }
         } else if view.primary == nil {
@@ -209,7 +209,7 @@ extension StatusOutput {
     private func lines(_ table: String) -> String {
         var lines = [header]
         if splitBrain { lines.append("SPLIT BRAIN: two writable servers were seen; routing to both has stopped") }
-        if staleSeconds > 0 { lines.append("no contact with a leader for \(DecimalText.age(staleSeconds))") }
+        if staleSeconds > 0 { lines.append("no contact with a Raft leader for \(DecimalText.age(staleSeconds))") }
         if let operation { lines.append(operation.progressLine) }
         lines += (planned ?? []).map(\.statusLine)
         lines += (waitingRuns ?? []).map(\.statusLine)
@@ -222,11 +222,11 @@ extension StatusOutput {
     }
 
     private var header: String {
-        let leader = raft.leaderID.isEmpty ? "no leader" : "leader \(raft.leaderID)"
+        let leader = raft.leaderID.isEmpty ? "no Raft leader" : "Raft leader \(raft.leaderID)"
         let reached = "\(raft.votersReachable)/\(raft.voters)"
         if raft.voters == 0 {
             guard hints == nil else { return "\(cluster.name) · \(raft.node) is not a member" }
-            return "\(cluster.name) · \(raft.node) is no member yet: run `pgbastion peer add \(raft.node) ADDRESS` on a member"
+            return "\(cluster.name) · \(raft.node) is not a member yet: run `pgbastion peer add \(raft.node) ADDRESS` on a member"
         }
         let quorum = raft.hasQuorum ? "quorum \(reached), tolerates \(raft.failuresTolerated)" : "NO QUORUM \(reached)"
         let sync =

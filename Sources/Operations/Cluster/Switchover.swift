@@ -16,11 +16,11 @@ package enum SwitchoverOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "switchover", summary: "make a replica the primary, without loss",
+        name: "switchover", summary: "make a replica the primary, without data loss",
         discussion: """
-            Checkpoint, hold new transactions, stop, confirm that the target has the last record, promote, re-attach the \
-            old primary. Without a target the best candidate is taken. Works while paused. With `at` it begins later, on the same \
-            conditions: what is refused then is tried for 5 minutes.
+            Runs a checkpoint, holds new transactions, stops the primary, and promotes the target once it has all WAL. The old primary \
+            becomes a replica. Without a target, the best candidate is chosen. Works while paused. With `at` it is scheduled; if a check \
+            fails at that time, it is retried for 5 minutes.
             """,
         parameters: [
             ParameterDefinition(

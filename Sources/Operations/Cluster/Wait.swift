@@ -34,7 +34,7 @@ package enum WaitOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "stable_for", kind: .duration, help: "they must hold for this long", example: "5s"),
             ParameterDefinition(
-                name: "interval", kind: .duration, help: "look again at least this often", defaultText: "200ms"),
+                name: "interval", kind: .duration, help: "polling interval", defaultText: "200ms"),
         ],
         errorCodes: [.timeout, .invalidRequest],
         examples: ["pgbastion wait leader", "pgbastion wait healthy,node=node2 'lag<=10MiB,node=node2'"])

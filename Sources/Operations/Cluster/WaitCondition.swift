@@ -78,7 +78,7 @@ package struct WaitCondition: Sendable, Hashable {
         switch test {
         case .leader:
             let isRight = node.map { view.raft.leader == $0 } ?? (view.raft.leader != nil)
-            return Verdict(met: isRight, actual: view.raft.leader.map { "leader \($0)" } ?? "no leader")
+            return Verdict(met: isRight, actual: view.raft.leader.map { "leader \($0)" } ?? "no Raft leader")
         case .quorum: return ask("cluster.has_quorum", view)
         case .primary(let name):
             let wanted = name ?? node

@@ -50,7 +50,7 @@ package enum ConfigDiffOperation: CatalogueOperation {
             are not compared.
             """,
         parameters: [
-            ParameterDefinition(name: "all", kind: .flag, help: "also keys that are each node's own: paths, ports, addresses")
+            ParameterDefinition(name: "all", kind: .flag, help: "include per-node keys: paths, ports, addresses")
         ],
         examples: ["pgbastion config diff", "pgbastion config diff --all -o json"])
 

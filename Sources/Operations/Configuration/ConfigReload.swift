@@ -40,8 +40,8 @@ package enum ConfigReloadOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "config.reload", summary: "reload the configuration file",
         discussion: """
-            As SIGHUP: applies log.*, api.auth_token, certificates, failover.*, postgresql.health_* and backup.*, and lists what \
-            waits for a restart. An invalid file leaves everything as it was. Without a node it is the one that answers.
+            Like SIGHUP: applies log.*, api.auth_token, certificates, failover.*, postgresql.health_* and backup.*, and lists the keys \
+            that need a restart. An invalid file changes nothing. The default is the node that answers.
             """,
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "the node", position: 0, example: "node2"),
@@ -51,7 +51,7 @@ package enum ConfigReloadOperation: CatalogueOperation {
         examples: ["pgbastion config reload", "pgbastion config reload node2", "pgbastion config reload --all"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
-        guard input.node == nil || input.all != true else { throw BastionError(.usage, "a node and --all exclude each other") }
+        guard input.node == nil || input.all != true else { throw BastionError(.usage, "a node and --all cannot be combined") }
         let view = await context.gateway.view()
         let wanted = input.all == true ? view.memberNames : [input.node ?? view.node]
         if context.dryRun {

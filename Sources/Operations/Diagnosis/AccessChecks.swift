@@ -4,13 +4,13 @@ import ClusterModel
 enum AccessChecks {
     static let all: [DiagnosisCheck] = [
         check(
-            "hba_exposed", .error, asks: "no client gets in without a password because it comes through a proxy",
-            hint: "look at `pgbastion hba refusals`, then run `pgbastion hba enforce`; or remove the rule"
+            "hba_exposed", .error, asks: "no client can log in without a password by going through a proxy",
+            hint: "see `pgbastion hba refusals`, then run `pgbastion hba enforce`; or remove the rule"
         ) { access in
             guard !access.isEnforced else { return .ok("the proxies enforce the access rules") }
             guard let first = access.passwordlessRules.first else { return .ok("no passwordless rule matches a member's address") }
             return .fail(
-                "anybody who reaches a proxy gets in without a password: \(first)", detail: access.passwordlessRules.joined(separator: "\n")
+                "any client of a proxy can log in without a password: \(first)", detail: access.passwordlessRules.joined(separator: "\n")
             )
         },
         check(

@@ -27,30 +27,30 @@ extension DiagnosisCheck {
             hint: "chown -R the directory to the service user"
         ) { facts in
             guard let raft = facts.directory("raft") else { return .skipped("the configuration cannot be read") }
-            guard raft.exists, let owner = raft.owner else { return .skipped("\(raft.path) does not exist yet; the daemon makes it") }
+            guard raft.exists, let owner = raft.owner else { return .skipped("\(raft.path) does not exist yet; the daemon creates it") }
             guard let user = facts.machine.serviceUser ?? (facts.isDaemon ? facts.machine.user : nil) else {
                 return .skipped("the service user is not known")
             }
             return owner == user ? .ok("\(raft.path) belongs to \(owner)") : .fail("\(raft.path) belongs to \(owner), not to \(user)")
         },
         machine(
-            "local", "data_dir_mode", .error, before: true, asks: "raft.data_dir can be entered by its owner only (0700)",
+            "local", "data_dir_mode", .error, before: true, asks: "raft.data_dir is accessible only to its owner (0700)",
             hint: "chmod 0700 the directory"
         ) { facts in
             guard let raft = facts.directory("raft") else { return .skipped("the configuration cannot be read") }
-            guard raft.exists, let mode = raft.mode else { return .skipped("\(raft.path) does not exist yet; the daemon makes it") }
+            guard raft.exists, let mode = raft.mode else { return .skipped("\(raft.path) does not exist yet; the daemon creates it") }
             return mode & 0o077 == 0 ? .ok("\(raft.path) has mode \(octal(mode))") : .fail("\(raft.path) has mode \(octal(mode))")
         },
         machine(
             "local", "other_manager", .error, before: true, asks: "no other HA manager controls the data directory",
             hint: "from Patroni, use the runbook migrate-from-patroni; stop and disable any other manager on all nodes"
         ) { facts in
-            guard let managers = facts.machine.otherManagers else { return .skipped("the node did not look") }
+            guard let managers = facts.machine.otherManagers else { return .skipped("the node did not check") }
             return managers.isEmpty ? .ok("no other HA manager was found") : .fail(managers.joined(separator: "; "))
         },
         machine(
             "local", "disk_space", .error, before: true, asks: "at least 5 % and 1 GiB are free where state and data are",
-            hint: "free some space; a full disk stops PostgreSQL and the log of the cluster"
+            hint: "free some space; a full disk stops PostgreSQL and the Raft log"
         ) { facts in
             let measured = facts.machine.directories.filter { $0.freeBytes != nil && ($0.totalBytes ?? 0) > 0 }
             guard !measured.isEmpty else { return .skipped("no directory could be measured") }
@@ -63,12 +63,12 @@ extension DiagnosisCheck {
         },
         machine(
             "local", "clock_synchronised", .info, before: true, asks: "the kernel says that the clock is synchronised",
-            hint: "install systemd-timesyncd, or chrony with `rtcsync` in its configuration; times in logs and backups are read by people"
+            hint: "install systemd-timesyncd, or chrony with `rtcsync` in its configuration; timestamps in logs and backups depend on it"
         ) { facts in
             switch facts.machine.clockSynchronised {
             case true: .ok("the clock is synchronised")
             case false: .fail("the clock is not synchronised; no safety depends on it")
-            case nil: .skipped("the kernel does not say")
+            case nil: .skipped("the kernel does not report it")
             }
         },
         machine(
@@ -91,7 +91,7 @@ extension DiagnosisCheck {
         },
         machine(
             "local", "crashes", .warning, before: true, asks: "neither the daemon nor the guard has crashed",
-            hint: "send the detail with a `pgbastion support-bundle`; remove the files when it is known"
+            hint: "send the detail with a `pgbastion support-bundle`; then delete the crash files"
         ) { facts in
             guard let crashes = facts.machine.crashes else { return .skipped("the state directory cannot be read") }
             let told = crashes.map { "the \($0.who) crashed at \($0.time): \($0.cause) (\($0.signal))" }
@@ -134,13 +134,13 @@ extension DiagnosisCheck {
         ) { facts in
             guard facts.configuration["raft.bootstrap"] == "true" else { return .ok("raft.bootstrap is false") }
             return facts.configuration.hasRaftState
-                ? .fail("raft.bootstrap is true although there is Raft state") : .ok("this node founds the cluster")
+                ? .fail("raft.bootstrap is true although there is Raft state") : .ok("this node bootstraps the cluster")
         },
         configured(
             "config", "hooks", .warning, before: true, asks: "the programs of hooks can be run",
             hint: "correct the path, or let the service user execute the file"
         ) { facts in
-            guard let unusable = facts.machine.unusableHooks else { return .skipped("the node did not look") }
+            guard let unusable = facts.machine.unusableHooks else { return .skipped("the node did not check") }
             guard unusable.isEmpty else { return .fail("\(unusable.joined(separator: ", ")) cannot be run by \(facts.machine.user)") }
             return .ok("every program can be run")
         },
@@ -149,7 +149,7 @@ extension DiagnosisCheck {
             asks: "the nodes agree on what concerns the whole cluster, and the file is applied",
             hint: "make the files agree, then `pgbastion config reload --all`; see `pgbastion config diff`"
         ) { subject in
-            guard let own = subject.diagnosis else { return .skipped("the node could not be asked") }
+            guard let own = subject.diagnosis else { return .skipped("the node could not be queried") }
             let differences = ConfigurationDifference.find(in: subject.known.map { ($0.node, $0.diagnosis.configuration) })
                 .filter { $0.clusterWide && !$0.agrees }
             var problems = differences.map(\.text)
@@ -163,7 +163,7 @@ extension DiagnosisCheck {
         machine(
             "config", "runbooks_valid", .warning, asks: "every runbook passes `runbook lint`", hint: "see `pgbastion runbook lint`"
         ) { facts in
-            guard let runbooks = facts.machine.runbooks else { return .skipped("the node has a version that does not look at them") }
+            guard let runbooks = facts.machine.runbooks else { return .skipped("the node's version does not check them") }
             guard let first = runbooks.errors.first else {
                 return .ok(runbooks.count == 0 ? "no runbook is installed" : "\(count(runbooks.count, "runbook")) can be run")
             }
@@ -174,7 +174,7 @@ extension DiagnosisCheck {
     static let backup: [DiagnosisCheck] = [
         configured(
             "backup", "writable", .warning, before: true, asks: "backup.dir exists and can be written",
-            hint: "make the directory and give it to the service user"
+            hint: "create the directory, owned by the service user"
         ) { facts in
             let backup = facts.backup
             guard backup.exists else { return .fail("\(backup.directory) does not exist") }
@@ -191,20 +191,20 @@ extension DiagnosisCheck {
             "verified", .error, asks: "the newest backup was verified, and the last run did not fail",
             hint: "run `pgbastion backup`; see `pgbastion backup verify --all`"
         ) { standing, _ in
-            guard let last = standing.last else { return .fail("the catalogue of the cluster knows no backup") }
+            guard let last = standing.last else { return .fail("no backup is recorded in the cluster") }
             guard last.isVerified else { return .fail("backup \(last.id) is not verified") }
             guard last.copiesFailed == 0 else {
                 return .fail("backup \(last.id) is on \(last.node), but \(last.copiesFailed) of its copies failed")
             }
             let failed = standing.attempts.filter { !$0.record.isSuccess }
             guard let failure = failed.first else { return .ok("backup \(last.id) was verified when it was made, on \(last.node)") }
-            return .fail("the last backup of series \(failure.series) on \(failure.record.node) ended with \(failure.record.exitStatus)")
+            return .fail("the last backup of series \(failure.series) on \(failure.record.node) exited with \(failure.record.exitStatus)")
         },
         catalogued(
             "drilled", .warning, asks: "a restore was tried within backup.drill_max_age", hint: "run `pgbastion backup drill`"
         ) { standing, facts in
             guard let age = standing.age(standing.lastDrill), let drill = standing.lastDrill else {
-                return .fail("no restore was ever tried")
+                return .fail("no restore drill has been run")
             }
             let text = "a restore of \(drill.id) was tried \(DecimalText.age(age)) ago"
             return age <= facts.drillMaxAgeSeconds ?? 100 * 86_400 ? .ok(text) : .fail(text)
@@ -213,10 +213,10 @@ extension DiagnosisCheck {
             "retention", .warning, asks: "retention keeps at least backup.retention.min_redundancy good backups",
             hint: "see `pgbastion backup prune --dry-run`"
         ) { standing, facts in
-            guard let last = standing.last else { return .fail("the catalogue of the cluster knows no backup") }
+            guard let last = standing.last else { return .fail("no backup is recorded in the cluster") }
             let wanted = max(1, facts.minRedundancy ?? 3)
             let text = "\(last.goodCount) good backups of series \(last.series) on \(last.node)"
-            return last.goodCount >= wanted ? .ok(text) : .fail("\(text), wanted are \(wanted)")
+            return last.goodCount >= wanted ? .ok(text) : .fail("\(text), below the required \(wanted)")
         },
     ]
 
@@ -229,7 +229,7 @@ extension DiagnosisCheck {
             guard let view = subject.view else {
                 return .skipped("the catalogue of backups is in the cluster state, and no daemon runs here")
             }
-            guard let facts = subject.diagnosis?.backup else { return .skipped("the node could not be asked") }
+            guard let facts = subject.diagnosis?.backup else { return .skipped("the node could not be queried") }
             return judge(BackupStanding(view), facts)
         }
     }
@@ -253,7 +253,7 @@ extension DiagnosisCheck {
             // Only a unit of this type listens to the daemon, which asks for a watchdog by itself.
             return service["Type"]?.hasPrefix("notify") == true
                 ? .ok("the daemon asks for it, with 30 s")
-                : .fail("systemd does not listen to the daemon", hint: "use the shipped unit: Type=notify")
+                : .fail("the systemd watchdog is not active", hint: "use the shipped unit: Type=notify")
         },
         machine(
             "systemd", "distribution_unit_disabled", .error, before: true,
@@ -281,21 +281,21 @@ extension DiagnosisCheck {
             "security", "auth_token", .warning, before: true, asks: "changes over HTTP need a token",
             hint: "set api.auth_token_file"
         ) { facts in
-            facts.configuration.hasToken ? .ok("changes need a token") : .fail("everybody on this machine may change the cluster over HTTP")
+            facts.configuration.hasToken ? .ok("changes need a token") : .fail("any local user can change the cluster over HTTP")
         },
         configured(
             "security", "token_file_mode", .error, before: true, asks: "others cannot read the token file",
             hint: "chmod 0640 the file, or 0600"
         ) { facts in
             guard let file = facts.configuration.tokenFile else { return .ok("there is no token file") }
-            guard let mode = facts.configuration.tokenFileMode else { return .skipped("\(file) cannot be looked at") }
+            guard let mode = facts.configuration.tokenFileMode else { return .skipped("\(file) cannot be examined") }
             return mode & 0o007 == 0 ? .ok("\(file) has mode \(octal(mode))") : .fail("\(file) has mode \(octal(mode))")
         },
         machine(
             "security", "config_mode", .warning, before: true, asks: "others cannot read the configuration file",
             hint: "chmod 0640 the file"
         ) { facts in
-            guard let mode = facts.configuration.mode else { return .skipped("\(facts.configuration.path) cannot be looked at") }
+            guard let mode = facts.configuration.mode else { return .skipped("\(facts.configuration.path) cannot be examined") }
             return mode & 0o007 == 0
                 ? .ok("\(facts.configuration.path) has mode \(octal(mode))") : .fail("\(facts.configuration.path) has mode \(octal(mode))")
         },
@@ -309,10 +309,10 @@ extension DiagnosisCheck {
             let isClosed = facts.configuration["api.require_tls"].map { $0 == "true" } ?? (facts.configuration["api.tls_cert"] != nil)
             return isClosed
                 ? .ok("TLS only on \(outside.joined(separator: ", "))")
-                : .fail("the API takes plain HTTP on \(outside.joined(separator: ", ")): tokens can be read on their way")
+                : .fail("the API takes plain HTTP on \(outside.joined(separator: ", ")): API tokens travel unencrypted")
         },
         configured(
-            "security", "api_authority", .error, asks: "the API has a certificate; its authority is told, for `context add`",
+            "security", "api_authority", .error, asks: "the API has a certificate; shows its CA's fingerprint for `context add`",
             hint: "look for event=certificates in the log"
         ) { facts in
             if let authority = facts.apiAuthority { return .ok("SHA-256 \(authority)") }
@@ -323,10 +323,10 @@ extension DiagnosisCheck {
         },
         DiagnosisCheck(
             "security", "peer_tls", .warning, needs: .daemon, topics: [.network],
-            asks: "this node and every other member prove to each other that they know the cluster's secret",
+            asks: "this node and every other member authenticate with the cluster secret",
             hint: "give both the same raft.secret_file, or the same api.auth_token, then `pgbastion config reload --all`"
         ) { subject in
-            guard let facts = subject.diagnosis else { return .skipped("the node could not be asked") }
+            guard let facts = subject.diagnosis else { return .skipped("the node could not be queried") }
             let told = facts.peers.filter { $0.isProven != nil }
             guard !told.isEmpty else { return .skipped("no other member answered") }
             let plain = told.filter { $0.isProven == false }.map { peer in
@@ -337,7 +337,7 @@ extension DiagnosisCheck {
         },
         replicationTLS,
         configured(
-            "security", "certificate_expiry", .warning, asks: "no certificate ends within 30 days",
+            "security", "certificate_expiry", .warning, asks: "no certificate expires within 30 days",
             hint: "renew it, then `pgbastion config reload`"
         ) { facts in
             guard !facts.certificates.isEmpty else { return .ok("no certificates are configured") }
@@ -347,11 +347,11 @@ extension DiagnosisCheck {
                 return .fail(
                     ending.map { certificate in
                         let days = (certificate.secondsLeft ?? 0) / 86400
-                        return "\(certificate.path) " + (days < 0 ? "has ended" : "ends in \(count(Int(days), "day"))")
+                        return "\(certificate.path) " + (days < 0 ? "has expired" : "expires in \(count(Int(days), "day"))")
                     }.joined(separator: ", "))
             }
             guard unreadable.isEmpty else { return .skipped("\(unreadable.map(\.path).joined(separator: ", ")) cannot be read") }
-            return .ok(count(facts.certificates.count, "certificate") + " good for 30 days or more")
+            return .ok(count(facts.certificates.count, "certificate") + " valid for 30 days or more")
         },
     ]
 }

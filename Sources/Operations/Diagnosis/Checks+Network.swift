@@ -28,15 +28,15 @@ extension DiagnosisCheck {
             return .ok(count(facts.ports.count, "port"))
         },
         dial("peer_port_out", asks: "this node reaches the Raft port of every member") { subject in
-            guard let facts = subject.diagnosis else { return .skipped("the node could not be asked") }
+            guard let facts = subject.diagnosis else { return .skipped("the node could not be queried") }
             let name = facts.node?.rawValue ?? "this node"
             guard !facts.peers.isEmpty else { return alone(subject) }
             let failed = facts.peers.compactMap { pair(from: name, $0) }
             return failed.isEmpty
                 ? .ok("\(name) reaches \(count(facts.peers.count, "member"))") : .fail(failed[0], detail: failed.joined(separator: "\n"))
         },
-        dial("peer_port_in", asks: "every member reaches this node's Raft port; each dials back") { subject in
-            guard let own = subject.diagnosis?.node else { return .skipped("the node could not be asked") }
+        dial("peer_port_in", asks: "every member can connect to this node's Raft port") { subject in
+            guard let own = subject.diagnosis?.node else { return .skipped("the node could not be queried") }
             let others = subject.known.filter { $0.node != own }
             let failed = others.flatMap { other in
                 other.diagnosis.peers.filter { $0.name == own }.compactMap { pair(from: other.node.rawValue, $0) }
@@ -49,18 +49,18 @@ extension DiagnosisCheck {
         },
         DiagnosisCheck(
             "network", "proxy_ports", .error, needs: .daemon, topics: [.machine], asks: "both proxy ports listen",
-            hint: "look at the log for the reason"
+            hint: "see the daemon's log"
         ) { subject in
             let ports = subject.diagnosis?.ports.filter { $0.key.hasPrefix("proxy.") } ?? []
             guard !ports.isEmpty else { return .skipped("the ports are not known") }
             let silent = ports.filter { $0.state != .listening }
             return silent.isEmpty
                 ? .ok("ports \(ports.map { "\($0.port)" }.joined(separator: " and ")) listen")
-                : .fail("nobody listens on \(silent.map { "\($0.key) \($0.port)" }.joined(separator: ", "))")
+                : .fail("nothing listens on \(silent.map { "\($0.key) \($0.port)" }.joined(separator: ", "))")
         },
         DiagnosisCheck(
             "network", "clock_offset", .info, needs: .daemon, topics: [.network],
-            asks: "the clocks of the members differ by less than a second; reported, never a safety matter",
+            asks: "the clocks of the members differ by less than a second; safety does not depend on it",
             hint: "synchronise the clocks; elections, leases and failover do not depend on them"
         ) { subject in
             let measured = subject.diagnosis?.peers.filter { $0.clockOffsetSeconds != nil } ?? []
@@ -72,9 +72,9 @@ extension DiagnosisCheck {
     ]
 
     static let raft: [DiagnosisCheck] = [
-        cluster("raft", "leader", .error, asks: "this node knows a leader", hint: "run `pgbastion doctor network`") { view in
-            guard let leader = view.raft.leader else { return .fail("no leader is known; this node is a \(view.raft.state)") }
-            return .ok("\(leader) leads term \(view.raft.term)")
+        cluster("raft", "leader", .error, asks: "this node knows a Raft leader", hint: "run `pgbastion doctor network`") { view in
+            guard let leader = view.raft.leader else { return .fail("no Raft leader is known; this node is a \(view.raft.state)") }
+            return .ok("\(leader) is the Raft leader in term \(view.raft.term)")
         },
         cluster("raft", "quorum", .error, asks: "a majority of the voters answers", hint: "run `pgbastion doctor network`") { view in
             guard view.raft.voters > 0 else { return .skipped("this node knows no voters yet") }
@@ -83,7 +83,7 @@ extension DiagnosisCheck {
         },
         shared(
             "raft", "raft.failures_tolerated", .warning,
-            hint: "bring voters back, or add a witness: two voters stop with the loss of either"),
+            hint: "bring voters back, or add a witness: with two voters, losing either loses quorum"),
         cluster("raft", "log_position", .warning, asks: "every member has the committed log", hint: "wait with `pgbastion wait caught-up`")
         { view in
             let behind = view.peers.compactMap { peer -> String? in

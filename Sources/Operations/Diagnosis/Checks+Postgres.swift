@@ -18,20 +18,20 @@ extension DiagnosisCheck {
         },
         server(
             "supported", .warning, before: true, topics: [.machine], asks: "pgbastion is tested with this version of PostgreSQL",
-            hint: "go to a supported version; a cluster that runs an older one goes on, and a new one is not made with it"
+            hint: "upgrade to a supported version; an existing cluster keeps running, but a new one cannot be created"
         ) { postgres in
-            guard let version = postgres.programVersion else { return .skipped("the programs do not say their version") }
+            guard let version = postgres.programVersion else { return .skipped("the programs do not report their version") }
             let supported = ReleaseTable.own.postgres
             return supported.oldest...supported.newest ~= version
                 ? .ok("PostgreSQL \(version)")
-                : .fail("PostgreSQL \(version) is none of \(supported.oldest) to \(supported.newest)")
+                : .fail("PostgreSQL \(version) is not in \(supported.oldest) to \(supported.newest)")
         },
         server(
             "data_dir", .error, before: true, topics: [.machine], asks: "postgresql.data_dir is empty or holds data of that version",
             hint: "point postgresql.data_dir to the data, or postgresql.bin_dir to the programs of its version"
         ) { postgres in
             guard let directory = postgres.dataDirectory else { return .skipped("postgresql.data_dir is not set") }
-            if postgres.dataIsEmpty { return .ok("\(directory) is empty: it will be made or cloned") }
+            if postgres.dataIsEmpty { return .ok("\(directory) is empty: it will be initialized or cloned") }
             guard let version = postgres.dataVersion else { return .fail("\(directory) holds no PostgreSQL data") }
             if let program = postgres.programVersion, program != version {
                 return .fail("\(directory) is of version \(version), the programs are of version \(program)")
@@ -53,7 +53,7 @@ extension DiagnosisCheck {
             }
         },
         server(
-            "dsn", .error, topics: [.postgres], asks: "postgresql.connect_dsn leads to the server",
+            "dsn", .error, topics: [.postgres], asks: "postgresql.connect_dsn connects to the server",
             hint: "correct postgresql.connect_dsn: host, port, database, user or password"
         ) { postgres in
             switch postgres.connection {
@@ -61,7 +61,7 @@ extension DiagnosisCheck {
             case .connected: return .ok("connected to \(postgres.target)")
             case .unreachable(let reason):
                 guard postgres.postmasterPID != nil else { return .skipped("the server is not running") }
-                return .fail("the server runs, but nobody answers at \(postgres.target)", detail: reason)
+                return .fail("the server runs, but nothing listens at \(postgres.target)", detail: reason)
             case .refused(let state, let message):
                 if state.hasPrefix("57P") { return .skipped("the server does not accept connections now: \(message)") }
                 if isHBA(state, message) { return .ok("\(postgres.target) answers") }
@@ -69,7 +69,7 @@ extension DiagnosisCheck {
             }
         },
         server(
-            "hba", .error, topics: [.postgres], asks: "pg_hba.conf lets the connection of postgresql.connect_dsn in",
+            "hba", .error, topics: [.postgres], asks: "pg_hba.conf admits the connection of postgresql.connect_dsn",
             hint: "add a line for it to pg_hba.conf above the one that rejects, then reload the server"
         ) { postgres in
             switch postgres.connection {
@@ -82,10 +82,10 @@ extension DiagnosisCheck {
             }
         },
         server(
-            "roles", .error, topics: [.postgres], asks: "the superuser and the service roles exist and may do their work",
-            hint: "the primary's daemon makes them and grants what they need when it starts or is promoted"
+            "roles", .error, topics: [.postgres], asks: "the superuser and the service roles exist and have the required privileges",
+            hint: "the primary's daemon creates them and grants their privileges when it starts or is promoted"
         ) { postgres in
-            guard let missing = postgres.missingRoles else { return .skipped("the server could not be asked") }
+            guard let missing = postgres.missingRoles else { return .skipped("the server could not be queried") }
             guard missing.isEmpty else { return .fail("missing: \(missing.joined(separator: ", "))") }
             let rights = postgres.missingRights ?? []
             return rights.isEmpty ? .ok("they exist") : .fail(rights[0], detail: rights.joined(separator: "\n"))
@@ -112,12 +112,12 @@ extension DiagnosisCheck {
             "timeline", asks: "the server is on the primary's timeline", hint: "`pgbastion reinit NODE` when it does not follow by itself"
         ) { facts, view in
             guard let primary = view.primary, primary.phase == "serving" else { return .skipped("no primary serves") }
-            guard let own = facts.server?.timeline else { return .skipped("the server could not be asked") }
+            guard let own = facts.server?.timeline else { return .skipped("the server could not be queried") }
             return own == primary.timeline ? .ok("timeline \(own)") : .fail("it is on timeline \(own), the primary on \(primary.timeline)")
         },
         ofCluster(
             "rewind_possible", severity: .warning, asks: "the data can be rewound: checksums or wal_log_hints",
-            hint: "a former primary with more WAL must be cloned anew; enable checksums with pg_checksums, or wal_log_hints"
+            hint: "a former primary with more WAL must be re-cloned; enable checksums with pg_checksums, or wal_log_hints"
         ) { facts, _ in
             guard let control = facts.control else { return .skipped("pg_control cannot be read") }
             if control.hasChecksums { return .ok("data checksums") }
@@ -127,7 +127,7 @@ extension DiagnosisCheck {
             "wal_settings", .error, topics: [.postgres], asks: "wal_level, max_wal_senders and fsync allow replication without loss",
             hint: "remove them from postgresql.conf and postgresql.auto.conf; pgbastion sets them"
         ) { postgres in
-            guard !postgres.settings.isEmpty else { return .skipped("the server could not be asked") }
+            guard !postgres.settings.isEmpty else { return .skipped("the server could not be queried") }
             let level = postgres.settings["wal_level"] ?? ""
             var wrong: [String] = []
             if level != "replica", level != "logical" { wrong.append("wal_level = \(level)") }
@@ -140,9 +140,9 @@ extension DiagnosisCheck {
         server(
             "archive", .warning, topics: [.postgres], asks: "the primary's WAL reaches the archive",
             hint:
-                "see PostgreSQL's log on the primary for the words of `archive_command`; WAL is kept until it succeeds, and fills the disk"
+                "see PostgreSQL's log on the primary for the error of `archive_command`; WAL is kept until it succeeds, and fills the disk"
         ) { postgres in
-            guard let mode = postgres.settings["archive_mode"] else { return .skipped("the server could not be asked") }
+            guard let mode = postgres.settings["archive_mode"] else { return .skipped("the server could not be queried") }
             guard mode != "off" else { return .skipped("archive_mode is off") }
             guard let file = postgres.settings[PostgresDiagnosis.unarchived] else { return .ok("archive_mode = \(mode)") }
             return .fail("\(file) could not be archived")
@@ -195,14 +195,14 @@ extension DiagnosisCheck {
                         + SizeValue(bytes: slot.retainedBytes ?? 0).description + (slot.walStatus.map { " (\($0))" } ?? "")
                 }
             }
-            guard view.primaryNode?.healthy == true else { return .skipped("the primary could not be asked") }
+            guard view.primaryNode?.healthy == true else { return .skipped("the primary could not be queried") }
             let all = view.leftLogicalSlots.map(\.text) + idle
             return all.isEmpty
                 ? .ok(count(view.nodes.map(\.slots.count).reduce(0, +), "slot")) : .fail(all[0], detail: all.joined(separator: "\n"))
         },
         cluster(
-            "replication", "logical_slots", .warning, asks: "no consumer of changes is cut off by a change of the primary",
-            hint: "a new slot gets there within minutes; see docs/logical-replication.md"
+            "replication", "logical_slots", .warning, asks: "logical replication consumers can continue after a failover",
+            hint: "a new slot is copied within minutes; see docs/logical-replication.md"
         ) { view in
             guard let primary = view.primaryNode else { return .skipped("no primary is known") }
             let slots = primary.slots.carried
@@ -220,7 +220,7 @@ extension DiagnosisCheck {
         ) { subject in
             guard let postgres = subject.diagnosis?.postgres else { return .ok("a witness replays nothing") }
             guard let server = postgres.facts?.server, let name = subject.diagnosis?.node else {
-                return .skipped("the server could not be asked")
+                return .skipped("the server could not be queried")
             }
             guard server.isInRecovery else { return .ok("it is not in recovery") }
             // The server itself was asked: that is newer than what the leader knows of it.
@@ -230,7 +230,7 @@ extension DiagnosisCheck {
     ]
 
     static let vip: [DiagnosisCheck] = [
-        address("configured", .info, asks: "a virtual address is configured the same on all nodes") { facts, subject in
+        address("configured", .info, asks: "all nodes have the same virtual IP configured") { facts, subject in
             let address = facts.configuration["vip.address"] ?? ""
             let others = subject.known.filter { $0.diagnosis.configuration["vip.address"] != address }.map { "\($0.node)" }
             return others.isEmpty ? .ok(address) : .fail("\(others.joined(separator: ", ")) have another address or none")
@@ -250,13 +250,13 @@ extension DiagnosisCheck {
         },
         address("owner", .error, needs: .daemon, asks: "one node holds the address", hint: "see `pgbastion vip`") { _, subject in
             guard let view = subject.view else { return .skipped("no daemon answered") }
-            return view.vipOwner.map { .ok("\($0) holds it") } ?? .fail(view.vipReason ?? "nobody holds it")
+            return view.vipOwner.map { .ok("\($0) holds it") } ?? .fail(view.vipReason ?? "no node holds it")
         },
         address(
             "not_duplicated", .error, needs: .daemon, asks: "no other machine answers for the address",
-            hint: "find the machine with that hardware address and take the address away from it"
+            hint: "find the host with that MAC address and remove the virtual IP from it"
         ) { facts, _ in
-            facts.vip.duplicateHardwareAddress.map { .fail("\($0) answers for it as well") } ?? .skipped("nobody was asked on the network")
+            facts.vip.duplicateHardwareAddress.map { .fail("\($0) answers for it as well") } ?? .skipped("the network was not probed")
         },
     ]
 
@@ -273,9 +273,9 @@ extension DiagnosisCheck {
         },
         machine(
             "upgrade", "daemon_restarted", .warning, asks: "the daemon runs the program that is installed",
-            hint: "`pgbastion node restart NODE --daemon`: PostgreSQL goes on meanwhile"
+            hint: "`pgbastion node restart NODE --daemon`: PostgreSQL keeps running"
         ) { facts in
-            guard let isInstalled = facts.machine.daemonIsInstalled else { return .skipped("no daemon told what it runs") }
+            guard let isInstalled = facts.machine.daemonIsInstalled else { return .skipped("no daemon reported its program") }
             return isInstalled ? .ok("it does") : .fail("the daemon still runs version \(facts.version) from before an upgrade")
         },
         machine(
@@ -290,7 +290,7 @@ extension DiagnosisCheck {
             "upgrade", "feature_level", .info, needs: .daemon, topics: [.raft], asks: "the cluster uses no feature this node lacks",
             hint: "upgrade this node"
         ) { subject in
-            guard let raft = subject.diagnosis?.raft else { return .skipped("the node could not be asked") }
+            guard let raft = subject.diagnosis?.raft else { return .skipped("the node could not be queried") }
             let text = "level \(raft.featureLevel), this node has \(raft.supportedFeatureLevel)"
             return raft.featureLevel <= raft.supportedFeatureLevel ? .ok(text) : .fail(text)
         },
@@ -313,7 +313,7 @@ extension DiagnosisCheck {
     ) -> DiagnosisCheck {
         configured("postgres", name, severity, before: before, topics: topics, asks: asks, hint: hint) { facts in
             guard facts.kind == .data else { return .skipped("this node is a witness") }
-            return facts.postgres.map(judge) ?? .skipped("the server was not looked at")
+            return facts.postgres.map(judge) ?? .skipped("the server was not examined")
         }
     }
 
@@ -324,7 +324,7 @@ extension DiagnosisCheck {
         DiagnosisCheck("postgres", name, severity, needs: .daemon, topics: [.postgres], asks: asks, hint: hint) { subject in
             guard subject.diagnosis?.kind == .data else { return .skipped("this node is a witness") }
             guard let facts = subject.diagnosis?.postgres?.facts, let view = subject.view else {
-                return .skipped("the server was not looked at")
+                return .skipped("the server was not examined")
             }
             return judge(facts, view)
         }
@@ -336,7 +336,7 @@ extension DiagnosisCheck {
     ) -> DiagnosisCheck {
         DiagnosisCheck("vip", name, severity, needs: needs, before: before, topics: [.machine], asks: asks, hint: hint) { subject in
             guard let facts = subject.diagnosis, facts.configuration.isReadable else { return .skipped("the configuration cannot be read") }
-            guard facts.configuration["vip.address"] != nil else { return .skipped("no virtual address is configured") }
+            guard facts.configuration["vip.address"] != nil else { return .skipped("no virtual IP is configured") }
             return judge(facts, subject)
         }
     }

@@ -4,7 +4,7 @@ import ClusterModel
 extension DiagnosisCheck {
     static let successors = [
         cluster(
-            "cluster", "successor", .warning, asks: "another node may take over from the primary, as far as tags say",
+            "cluster", "successor", .warning, asks: "another node is allowed by its tags to become the primary",
             hint: "allow one: `pgbastion node tag NODE nofailover=false`"
         ) { view in
             let others = view.nodes.filter { $0.kind == .data && $0.name != view.primary?.name }
@@ -27,7 +27,7 @@ extension DiagnosisCheck {
             }
             let wrong = told.compactMap { node, source -> String? in
                 guard view.nodes.contains(where: { $0.name.rawValue == source && $0.kind == .data }) else {
-                    return "\(node.name) is to follow \(source), which is no node with data"
+                    return "\(node.name) is to follow \(source), which is not a data node"
                 }
                 guard let upstream = node.upstream, upstream.rawValue != source else { return nil }
                 return "\(node.name) is to follow \(source) and follows \(upstream)"

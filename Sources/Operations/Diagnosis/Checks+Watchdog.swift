@@ -8,11 +8,11 @@ extension DiagnosisCheck {
         hint: "load a driver (modprobe softdog where there is no hardware), and let the service user write to the device"
     ) { subject in
         guard let view = subject.view, let name = subject.diagnosis?.node, let node = view.node(named: name) else {
-            return .skipped("nothing is known of the node")
+            return .skipped("the node has not reported")
         }
         guard let watchdog = node.watchdog else { return .ok("no watchdog device is configured") }
         if let objection = watchdog.objection(lease: .seconds(view.settings.leaseSeconds)) {
-            return .fail(objection, detail: watchdog.isRequired ? "it is required: \(name) becomes no primary" : nil)
+            return .fail(objection, detail: watchdog.isRequired ? "it is required: \(name) cannot be promoted" : nil)
         }
         let limit = DurationValue(.milliseconds(watchdog.limitMilliseconds ?? 0))
         if watchdog.isArmed { return .ok("\(watchdog.device) is armed and resets the machine after \(limit)") }

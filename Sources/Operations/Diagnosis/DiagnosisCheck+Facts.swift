@@ -8,7 +8,7 @@ extension DiagnosisCheck {
         asks: String, hint: String? = nil, _ judge: @escaping @Sendable (NodeDiagnosis) -> DiagnosisVerdict
     ) -> DiagnosisCheck {
         DiagnosisCheck(category, name, severity, before: before, topics: topics, asks: asks, hint: hint) { subject in
-            subject.diagnosis.map(judge) ?? .skipped("the node could not be asked")
+            subject.diagnosis.map(judge) ?? .skipped("the node could not be queried")
         }
     }
 

@@ -108,7 +108,7 @@ package struct DiagnosisSubject: Sendable {
     /// Members that gave no answer, each with the reason.
     var silent: [String] {
         answers.compactMap { node, answer in
-            if case .failure(let error) = answer { "\(node) could not be asked: \(error.message)" } else { nil }
+            if case .failure(let error) = answer { "\(node) could not be queried: \(error.message)" } else { nil }
         }
     }
 }
@@ -135,7 +135,7 @@ extension DiagnosisCheck {
     private func verdict(on subject: DiagnosisSubject) -> DiagnosisVerdict {
         switch needs {
         case .machine:
-            guard subject.diagnosis != nil else { return .skipped("the node could not be asked") }
+            guard subject.diagnosis != nil else { return .skipped("the node could not be queried") }
         case .daemon:
             guard subject.diagnosis?.isDaemon == true else { return .skipped("no daemon answered") }
         case .cluster:

@@ -15,20 +15,20 @@ package enum DoctorOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "doctor", summary: "diagnose the node and the cluster",
         discussion: """
-            Each check ends as ok, fail, or skipped with the reason; what could not be found out is never ok. Exits 0 when \
-            nothing failed, else 2. Failed checks of severity info do not count. Without a daemon the part about this machine \
-            still works. Categories: \(DiagnosisCheck.categories.joined(separator: ", ")).
+            Each check is ok, failed, or skipped with a reason; a check that could not run is never ok. Exits 0 if nothing failed, else \
+            2. Failed checks of severity info do not count. Without a daemon, only the local checks run. Categories: \
+            \(DiagnosisCheck.categories.joined(separator: ", ")).
             """,
         parameters: [
             ParameterDefinition(
                 name: "categories", kind: .textList, help: "only these categories", position: 0, choices: DiagnosisCheck.categories,
                 example: "network"),
-            ParameterDefinition(name: "pre", kind: .flag, help: "only what can be known before the first start, on this machine"),
+            ParameterDefinition(name: "pre", kind: .flag, help: "only the local checks that work before the first start"),
             ParameterDefinition(
                 name: "nagios", kind: .flag, help: "one line for a monitoring plugin; exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN"),
             ParameterDefinition(
-                name: "node", kind: .nodeName, help: "the part of this node; default is the one that answers", example: "node2"),
-            ParameterDefinition(name: "all", kind: .flag, help: "the parts of all nodes"),
+                name: "node", kind: .nodeName, help: "check this node; default is the one that answers", example: "node2"),
+            ParameterDefinition(name: "all", kind: .flag, help: "check all nodes"),
         ],
         errorCodes: [.notFound],
         examples: [
@@ -73,7 +73,7 @@ package enum DoctorOperation: CatalogueOperation {
         let wanted = input.categories ?? []
         if let unknown = wanted.first(where: { !DiagnosisCheck.categories.contains($0) }) {
             throw BastionError(
-                .usage, "\"\(unknown)\" is no category of doctor",
+                .usage, "\"\(unknown)\" is not a doctor category",
                 detail: "categories: \(DiagnosisCheck.categories.joined(separator: ", "))",
                 hint: NameSuggestion.hint(for: unknown, among: DiagnosisCheck.categories))
         }
@@ -83,7 +83,7 @@ package enum DoctorOperation: CatalogueOperation {
     }
 
     private static func subjects(_ input: Input, _ view: ClusterView) throws(BastionError) -> [NodeName] {
-        guard input.node == nil || input.all != true else { throw BastionError(.usage, "--node and --all exclude each other") }
+        guard input.node == nil || input.all != true else { throw BastionError(.usage, "--node and --all cannot be combined") }
         if input.all == true { return view.memberNames }
         guard let node = input.node, node != view.node else { return [view.node] }
         return [try view.requireNode(node).name]

@@ -11,12 +11,13 @@ package enum AuditListOperation: CatalogueOperation {
         package var records: [DecisionRow]
         package var names: [String] { records.map { "\($0.number)" } }
         package var text: String {
-            guard !records.isEmpty else { return "nothing was changed by anybody so far" }
+            guard !records.isEmpty else { return "no changes are recorded" }
             var table = TextTable("NUMBER", "TIME", "ACTOR", "ACTION", "REQUEST", "WHAT")
             for record in records {
                 let why = record.reason.map { " (\($0))" } ?? ""
                 table.add(
-                    "\(record.number)", record.at, record.actor, record.kind, record.requestID ?? "-", record.text + why)
+                    "\(record.number)", record.at, record.actor, record.kind, record.requestID ?? "-",
+                    DecisionWording.shown(record.text, kind: record.kind) + why)
             }
             return table.text
         }
@@ -27,7 +28,7 @@ package enum AuditListOperation: CatalogueOperation {
         discussion: "What was refused is listed too. --all adds what the cluster decided by itself.",
         parameters: [
             ParameterDefinition(
-                name: "n", kind: .integer, help: "at most so many", defaultText: "50", example: "10", limits: ListLimit.limits),
+                name: "n", kind: .integer, help: "how many to show", defaultText: "50", example: "10", limits: ListLimit.limits),
             ParameterDefinition(name: "all", kind: .flag, help: "also the cluster's own decisions"),
         ],
         examples: ["pgbastion audit list", "pgbastion audit list -o json"])
@@ -55,7 +56,7 @@ package enum AuditVerifyOperation: CatalogueOperation {
         package var exitStatus: Int32 { ok ? 0 : ErrorCode.integrity.exitStatus }
         package var names: [String] { [ok ? "ok" : "broken"] }
         package var text: String {
-            guard ok else { return "BROKEN: line \(firstBad.map { "\($0)" } ?? "?") does not fit the one before it" }
+            guard ok else { return "BROKEN: line \(firstBad.map { "\($0)" } ?? "?") does not match the previous line" }
             guard let firstNumber, let lastNumber, let lastHash else { return "ok: nothing is recorded yet" }
             return "ok: lines \(firstNumber) to \(lastNumber) form one chain, the last hash is \(lastHash.prefix(16))"
         }

@@ -12,19 +12,19 @@ package enum EventsOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "events", summary: "list what was decided and changed in the cluster, oldest first",
-        discussion: "With -f it goes on with what happens from now, until it is interrupted.",
+        discussion: "With -f, follows new events until interrupted.",
         parameters: [
-            ParameterDefinition(name: "follow", kind: .flag, help: "wait for more"),
+            ParameterDefinition(name: "follow", kind: .flag, help: "follow new entries"),
             ParameterDefinition(
                 name: "since", kind: .text, help: "not before this time, or this long ago", example: "2h",
                 limits: ParameterLimits(form: "^[1-9][0-9]{0,3}(s|m|h)$")),
             ParameterDefinition(
                 name: "type", kind: .text, help: "only this type or its group", example: "primary"),
             ParameterDefinition(
-                name: "n", kind: .integer, help: "at most so many of the newest", defaultText: "50", example: "10", limits: ListLimit.limits
+                name: "n", kind: .integer, help: "how many to show", defaultText: "50", example: "10", limits: ListLimit.limits
             ),
             ParameterDefinition(
-                name: "after", kind: .integer, help: "only with a higher number", example: "120", limits: ParameterLimits(minimum: 0)),
+                name: "after", kind: .integer, help: "only entries after this number", example: "120", limits: ParameterLimits(minimum: 0)),
         ],
         errorCodes: [.invalidRequest], examples: ["pgbastion events", "pgbastion events --type primary", "pgbastion events -f -o jsonl"])
 
@@ -75,7 +75,7 @@ package struct EventsOutput: OperationOutput {
             number = record.number
             at = WallTime.text(milliseconds: record.at)
             type = record.kind
-            message = record.text
+            message = DecisionWording.shown(record.text, kind: record.kind)
             actor = record.actor
             rules = record.rules
             node = record.node

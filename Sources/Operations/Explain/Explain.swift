@@ -9,11 +9,11 @@ package enum ExplainOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "explain", summary: "say why the last decision was taken, and why a node is or is not a candidate",
+        name: "explain", summary: "explain the last decision, and why a node is or is not a candidate",
         discussion: """
-            Every decision and refusal of the cluster is recorded with the rules that made it, a digest of the facts and the \
-            nodes that were not chosen. Without NODE the last one is shown, with NODE the last one about it and what would keep \
-            it from being promoted now. `history`, `events` and `audit list` show more of the record.
+            Every decision and refusal is recorded with its rules, a digest of its inputs and the rejected candidates. Without NODE, \
+            shows the last decision. With NODE, shows the last one about that node, and what prevents its promotion now. `history`, \
+            `events` and `audit list` show more.
             """,
         parameters: [
             ParameterDefinition(
@@ -22,7 +22,7 @@ package enum ExplainOperation: CatalogueOperation {
                 name: "at", kind: .text, help: "the last decision not after this time", example: "2026-02-17T02:00Z",
                 limits: ParameterLimits(
                     form: "^20[0-9]{2}-(0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z$")),
-            ParameterDefinition(name: "rule", kind: .text, help: "only say what this rule is", example: "SE4"),
+            ParameterDefinition(name: "rule", kind: .text, help: "only print this rule", example: "SE4"),
         ],
         errorCodes: [.notFound, .invalidRequest],
         examples: ["pgbastion explain", "pgbastion explain node2", "pgbastion explain --rule SE4"])
@@ -111,9 +111,11 @@ extension ExplainOutput.Candidate {
     init(now node: NodeView) {
         let isPrimary = node.role == .primary
         let reasons = isPrimary ? ["it is the primary"] : node.promotableReasons
+        // The assigned primary gets no forecast, even while it does not report its role.
+        let fallback = node.promotable ? "SE5: eligible" : "it is the assigned primary"
         self.init(
             node: node.name, candidate: node.promotable, chosen: isPrimary,
-            reasons: reasons.isEmpty ? ["SE5: eligible"] : reasons, asOf: "now")
+            reasons: reasons.isEmpty ? [fallback] : reasons, asOf: "now")
     }
 }
 
@@ -124,7 +126,7 @@ extension ExplainOutput {
         var lines: [String] = []
         if let decision {
             lines.append("decision \(decision.number) · \(decision.at) · \(decision.kind) · by \(decision.actor)")
-            lines.append(decision.text)
+            lines.append(DecisionWording.shown(decision.text, kind: decision.kind))
             let facts = [
                 decision.operationID.map { "operation \($0)" }, decision.inputs.map { "facts \($0)" },
                 decision.requestID.map { "request \($0)" }, decision.reason.map { "reason: \(VisibleText.line($0))" },
@@ -133,7 +135,7 @@ extension ExplainOutput {
         } else if candidates.isEmpty, rules.count == 1, let rule = rules.first {
             return "\(rule.id)  \(rule.text)"
         } else {
-            lines.append("nothing was decided about this so far")
+            lines.append("no matching decision is recorded")
         }
         if let waitsFor { lines.append("waits: \(waitsFor)") }
         if !candidates.isEmpty { lines += ["", candidateTable] }

@@ -42,12 +42,12 @@ package enum RuleTable {
         no_base_backup no base backup is running
         no_logical_slots the primary has no logical slot
         replay_running replay is not paused on the replica
-        replica.has_logical_slots the consumers of the primary's logical slots go on when the replica takes over
-        replica.can_take_over the replica's readiness check finds nothing against a promotion
-        node.can_restart the node's readiness check finds nothing against a restart
+        replica.has_logical_slots the replica has all of the primary's logical slots
+        replica.can_take_over the replica's readiness check allows a promotion
+        node.can_restart the node's readiness check allows a restart
         no_operation_in_progress no other operation is in progress
         one_primary exactly one primary serves
-        loss_within_limit not more may be lost than is allowed
+        loss_within_limit the possible data loss is within the allowed limit
         membership.removal_safe a majority of the remaining voters answers
         peer.reachable the node answers on its Raft port
         peer.caught_up the member has caught up
@@ -56,7 +56,7 @@ package enum RuleTable {
         synchronous.replicas_left in mode strict, as many replicas remain as synchronous.node_count asks for
         replicatefrom.possible the node to stream from has data and does not itself follow this one
         members.upgraded every member's program can read the change
-        slot.inactive nobody streams from the slot
+        slot.inactive the slot is inactive
         slot.unused no member of the cluster needs the slot
         pgconfig.allowed the setting runs no program, and belongs neither to one node nor to pgbastion
         """

@@ -4,7 +4,7 @@ import ClusterModel
 extension StatusHistoryOutput {
     package var text: String {
         let step = DurationValue(.seconds(stepSeconds))
-        let header = "as \(node) remembers it since \(StatusHistoryOutput.short(since)), a point for every \(step)"
+        let header = "as \(node) recorded it since \(StatusHistoryOutput.short(since)), a point for every \(step)"
         guard !points.isEmpty else { return header + "\nnothing yet" }
         return ([header, charts] + happenings).joined(separator: "\n")
     }

@@ -19,7 +19,7 @@ package enum StatusHistoryOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "last", kind: .duration, help: "how far back", defaultText: "2h", example: "10m", limits: lengths),
             ParameterDefinition(
-                name: "step", kind: .duration, help: "time from one point to the next; by default so that at most 240 come", example: "1m",
+                name: "step", kind: .duration, help: "interval between points; the default gives at most 240", example: "1m",
                 limits: lengths),
             ParameterDefinition(name: "node", kind: .nodeName, help: "only lag and sessions of this node", example: "node2"),
         ],

@@ -16,8 +16,8 @@ package enum PeerAddOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "peer.add", summary: "add a node to the cluster",
         discussion: """
-            Probes the address, adds a learner, waits until it caught up and makes it a voter. A known, unreachable name \
-            with a new address is an address update.
+            Probes the address, adds the node as a learner, and makes it a voter once it has caught up. For an unreachable member, a new \
+            address replaces the old one.
             """,
         parameters: [
             ParameterDefinition(

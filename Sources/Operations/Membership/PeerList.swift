@@ -49,7 +49,7 @@ extension PeerListOperation.Output.Peer {
         self.init(
             name: peer.name, address: peer.address, suffrage: peer.suffrage, isLeader: peer.isLeader,
             reachable: peer.reachable, lastContactMs: peer.lastContactMilliseconds, matchIndex: peer.matchIndex,
-            matchIndexReason: peer.matchIndex == nil ? "only the leader knows it" : nil,
+            matchIndexReason: peer.matchIndex == nil ? "only the Raft leader knows it" : nil,
             lagEntries: peer.isLeader ? 0 : peer.matchIndex.map { last > $0 ? last - $0 : 0 }, version: peer.version)
     }
 }

@@ -33,8 +33,8 @@ extension PeerOutput {
             guard reached != nil else {
                 throw BastionError(
                     .timeout, "\"\(name)\" is not a \(suffrage.rawValue) within \(DurationValue(limit))",
-                    detail: "It was added as a learner and becomes a voter by itself when it caught up.",
-                    hint: "look with `pgbastion peer list`", operationID: reply.operationID)
+                    detail: "It was added as a learner and becomes a voter automatically once it has caught up.",
+                    hint: "see `pgbastion peer list`", operationID: reply.operationID)
             }
         } else {
             reached = await context.gateway.view().peer(named: name)

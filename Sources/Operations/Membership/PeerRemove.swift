@@ -26,8 +26,8 @@ package enum PeerRemoveOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "peer.remove", summary: "remove a node from the cluster",
         discussion: """
-            Leadership moves away first when the node leads. Its replication slots are dropped; its old state is refused \
-            when it comes back. It still knows the cluster's secrets until `pgbastion secrets rotate`.
+            If the node is the Raft leader, leadership is transferred first. Its replication slots are dropped, and it cannot rejoin \
+            with its old state. It still knows the cluster's secrets until `pgbastion secrets rotate`.
             """,
         parameters: [
             ParameterDefinition(
@@ -67,7 +67,7 @@ package enum PeerRemoveOperation: CatalogueOperation {
         guard let left else {
             throw BastionError(
                 .timeout, "\"\(input.name)\" is still a member after \(DurationValue(limit))",
-                hint: "look with `pgbastion peer list`", operationID: reply.operationID)
+                hint: "see `pgbastion peer list`", operationID: reply.operationID)
         }
         output.voters = left
         output.summary = "\(input.name) was removed; \(left) voters are left. To lock it out, run `pgbastion secrets rotate`"

@@ -7,8 +7,8 @@ package enum VIPStatusOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "vip.status", summary: "show the virtual IP: owner, rule, interface and why it is not here",
         discussion: """
-            With `vip.follows: leader` the owner is the node that leads, with `primary` the node that has the primary lease. \
-            REASON, HOLDS and CAPABILITY are those of the node that answers.
+            With `vip.follows: leader` the owner is the Raft leader; with `primary` it is the primary's node. REASON, HOLDS and \
+            CAPABILITY refer to the node that answers.
             """,
         examples: ["pgbastion vip status", "pgbastion vip -o json"], aliases: ["vip"])
 

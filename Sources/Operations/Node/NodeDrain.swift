@@ -14,15 +14,15 @@ package enum NodeDrainOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.drain", summary: "stop routing to a node and wait for its sessions to end",
         discussion: """
-            No proxy leads new sessions to the node from now on, and it is no candidate. Idle sessions end at once, others when \
-            they become idle, all of them after --timeout. It lasts until `node undrain`.
+            No proxy routes new sessions to the node, and it is not a failover candidate. Sessions are closed as soon as they are idle, \
+            and all others after --timeout. The node stays drained until `node undrain`.
             """,
         parameters: [
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the node, not that of the primary", isRequired: true, position: 0,
                 example: "node2"),
             ParameterDefinition(
-                name: "timeout", kind: .duration, help: "how long sessions may go on; default is proxy.drain_timeout", example: "1m",
+                name: "timeout", kind: .duration, help: "how long sessions may continue; default is proxy.drain_timeout", example: "1m",
                 limits: ParameterLimits(latest: .seconds(86_400))),
         ],
         risk: .reversible, scope: .leader, checks: ["node.not_primary"],
@@ -45,8 +45,8 @@ package enum NodeDrainOperation: CatalogueOperation {
         guard counted.known == 0 else {
             throw BastionError(
                 .timeout, "\(counted.known) sessions to \"\(input.node)\" have not ended within \(DurationValue(limit))",
-                detail: "The node is drained; its sessions are closed when the time to end them is over.",
-                hint: "look with `pgbastion connections`")
+                detail: "The node is drained; its sessions are closed when the drain timeout expires.",
+                hint: "see `pgbastion connections`")
         }
         output.summary = "\(input.node) is drained; no session is left"
         return output

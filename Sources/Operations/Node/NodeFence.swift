@@ -5,9 +5,9 @@ package enum NodeFenceOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.fence", summary: "fence a node, and verify that it accepts no writes",
         discussion: """
-            If it is the primary its lease and its writable server end, and another node is promoted when one can be proven and \
-            automatic failover is on. A fenced node follows as a replica, is never promoted, and stays fenced over restarts until \
-            `node unfence`.
+            Fencing the primary releases its lease and stops its server. If automatic failover is on, a replica that provably has all \
+            commits is promoted. A fenced node follows as a replica, is never promoted, and stays fenced across restarts until `node \
+            unfence`.
             """,
         parameters: [.theNode(example: "node1")],
         risk: .disruptive, scope: .leader, checks: ["node.has_data"],
@@ -24,7 +24,7 @@ package enum NodeFenceOperation: CatalogueOperation {
         guard let method = output.method else {
             throw BastionError(
                 .timeout, "it is not proven within \(DurationValue(limit)) that \"\(input.node)\" is not writable",
-                detail: "The fence stays; nobody else is promoted before the proof.", hint: "look with `pgbastion node show \(input.node)`")
+                detail: "The fence stays; no node is promoted until it is verified.", hint: "see `pgbastion node show \(input.node)`")
         }
         output.summary = "\(input.node) is fenced (\(method.replacing("_", with: " ")))"
         return output
@@ -35,7 +35,7 @@ package enum NodeFenceOperation: CatalogueOperation {
 package enum NodeUnfenceOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.unfence", summary: "lift the fence of a node that follows the primary again",
-        discussion: "A fenced node that was the last primary may be unfenced without following: nobody was promoted since.",
+        discussion: "A fenced node that was the last primary can be unfenced at once if no other node was promoted since.",
         parameters: [.theNode(example: "node1")],
         risk: .reversible, scope: .leader, checks: ["node.follows_primary"],
         errorCodes: [.preconditionFailed, .notFound, .noLeader], examples: ["pgbastion node unfence node1"])

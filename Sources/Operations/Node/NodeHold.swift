@@ -14,9 +14,9 @@ package enum NodeRestartHoldOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.restart-hold", summary: "suppress failover during a restart of the primary's node",
         discussion: """
-            For work on the network or on the daemon of the primary's node. A real failure of that node is failed over only after \
-            the hold. If the node is still cut off 10 s before its end, PostgreSQL is stopped there first. Stopping the daemon with \
-            systemd takes a hold by itself.
+            For work on the network or the daemon of the primary's node. A real failure of that node causes a failover only after the \
+            hold ends. If the node is still isolated 10 s before the end, its PostgreSQL is stopped. Stopping the daemon with systemd \
+            takes a hold automatically.
             """,
         parameters: [
             ParameterDefinition(
@@ -42,11 +42,11 @@ package enum NodeRestartHoldOperation: CatalogueOperation {
             output.until = view.hold?.until
             output.plan = try OperationPlan(
                 operation: "restart hold", checks: [view.check("cluster.has_quorum"), view.check("no_operation_in_progress"), check],
-                steps: ["promote nobody for \(duration) although \(input.node) may be away"])
+                steps: ["suppress failover for \(duration), even if \(input.node) is unreachable"])
             return output
         }
         guard view.raft.leader != nil else {
-            throw BastionError(.noLeader, "the cluster has no leader", hint: "wait with `pgbastion wait leader`")
+            throw BastionError(.noLeader, "the cluster has no Raft leader", hint: "wait with `pgbastion wait leader`")
         }
         let reply = try await context.ask(input.node, .takeHold(seconds: duration.seconds), limit: .seconds(8))
         guard case .changed(let changed) = reply else { throw NodeReply.mismatch(.takeHold(seconds: duration.seconds)) }
@@ -83,7 +83,7 @@ package enum NodeRestartReleaseOperation: CatalogueOperation {
         guard isOver != nil else {
             throw BastionError(
                 .timeout, "the restart hold on \"\(input.node)\" has not ended yet", detail: "The guard there has to confirm it (LE12).",
-                hint: "look with `pgbastion status`")
+                hint: "see `pgbastion status`")
         }
         output.summary = "no restart hold is in force"
         return output

@@ -30,9 +30,9 @@ package enum NodeReinitOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.reinit", summary: "replace a node's PostgreSQL data by a rewind or a clone",
         discussion: """
-            A clone is made beside the old data directory, which then stays as <data_dir>.quarantine-TIME until the new one streams,
-            and for the time of --keep-old. Without that option it goes earlier when less than 10 % of the disk is free. The node keeps
-            its own configuration and key files. A rewind works in place.
+            A clone is written beside the old data directory, which is kept as <data_dir>.quarantine-TIME until the new one is
+            streaming and --keep-old has passed. Without that option, it is deleted earlier if less than 10 % of the disk is free. The
+            node keeps its own configuration and key files. A rewind works in place.
             """,
         parameters: [
             ParameterDefinition(
@@ -40,7 +40,7 @@ package enum NodeReinitOperation: CatalogueOperation {
                 example: "node3"),
             ParameterDefinition(name: "from", kind: .nodeName, help: "copy from this node; default is the primary"),
             ParameterDefinition(
-                name: "method", kind: .choice, help: "how the data comes", defaultText: "auto",
+                name: "method", kind: .choice, help: "how to replace the data", defaultText: "auto",
                 choices: ReinitializeMethod.allCases.map(\.rawValue)),
             ParameterDefinition(
                 name: "keep_old", kind: .duration, help: "how long the replaced data directory is kept", defaultText: "7d", example: "0"),

@@ -14,8 +14,8 @@ package enum NodeRejoinOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.rejoin", summary: "rejoin a node that lost its state",
         discussion: """
-            After its machine or its Raft directory was lost: the stale entry is dropped or its address updated, then the node \
-            is added as by `peer add`. PostgreSQL data that still fits is used. A healthy voter at that address is left alone.
+            Use this after a node's machine or Raft directory was lost. Its stale membership is replaced, and it is added as with `peer \
+            add`. Usable PostgreSQL data is kept. A healthy voter at that address is left alone.
             """,
         parameters: [
             ParameterDefinition(

@@ -43,13 +43,13 @@ package enum NodeRestartOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.restart", summary: "restart a node's PostgreSQL or its daemon",
         discussion: """
-            PostgreSQL: a checkpoint, a fast stop and a start. On the primary's node that happens in place, under the same lease: \
-            nobody is promoted unless it does not come back. Settings that wait for a restart take effect. The daemon: on the \
-            primary's node a restart hold is taken first, and PostgreSQL serves on.
+            PostgreSQL is restarted with a checkpoint and a fast shutdown, which applies pending settings. The primary restarts in place \
+            and keeps its lease; there is no failover unless it fails to start. When the primary's daemon is restarted, a restart hold \
+            suppresses failover and PostgreSQL keeps running.
 
-            `pending` restarts only servers whose settings wait for it, one after the other: the next one when all stream again, \
-            the primary last. A replica that has its settings already becomes the primary then, which is shorter than a restart in \
-            place. What is lowered and must not be smaller on a replica, such as max_connections, is lowered on the primary first.
+            `pending` performs a rolling restart of the servers that have pending settings, one at a time. The primary is last, and is \
+            switched over to an updated replica, which is faster than a restart in place. A setting that must not be lower on a replica, \
+            such as max_connections, is lowered on the primary first.
             """,
         parameters: [
             ParameterDefinition(
@@ -57,10 +57,10 @@ package enum NodeRestartOperation: CatalogueOperation {
             ParameterDefinition(name: "postgres", kind: .flag, help: "restart PostgreSQL (the default)"),
             ParameterDefinition(name: "daemon", kind: .flag, help: "restart pgbastion"),
             ParameterDefinition(
-                name: "hold", kind: .duration, help: "with --daemon on the primary's node: promote nobody for so long",
+                name: "hold", kind: .duration, help: "with --daemon on the primary's node: suppress failover this long",
                 defaultText: "60s", limits: ParameterLimits(shortest: .seconds(1), latest: .seconds(600))),
             ParameterDefinition(
-                name: "pending", kind: .flag, help: "only where settings wait for a restart; without a node on all of them"),
+                name: "pending", kind: .flag, help: "only servers with a pending restart; without a node, a rolling restart"),
             .beginsAt,
         ],
         risk: .disruptive, scope: .leader, checks: ["no_operation_in_progress", "node.healthy", "node.can_restart*", "settings.order"],
@@ -74,7 +74,7 @@ package enum NodeRestartOperation: CatalogueOperation {
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         let isDaemon = input.daemon == true
         guard !isDaemon || input.postgres != true else {
-            throw BastionError(.invalidRequest, "\"postgres\" and \"daemon\" exclude each other", hint: "restart one after the other")
+            throw BastionError(.invalidRequest, "\"postgres\" and \"daemon\" cannot be combined", hint: "restart one after the other")
         }
         guard isDaemon || input.hold == nil else {
             throw BastionError(
@@ -178,7 +178,7 @@ package enum NodeRestartOperation: CatalogueOperation {
             do throws(BastionError) {
                 guard try await context.ask(node, .incarnation, limit: .seconds(1)) != life else { continue }
                 output.restarted = true
-                output.summary = "the daemon of \(node) was restarted; PostgreSQL served on"
+                output.summary = "the daemon of \(node) was restarted; PostgreSQL kept running"
                 return
             } catch {
                 continue  // It is away just now.
@@ -186,7 +186,7 @@ package enum NodeRestartOperation: CatalogueOperation {
         }
         throw BastionError(
             .timeout, "the daemon of \"\(node)\" did not come back within \(DurationValue(limit))",
-            hint: "look with `systemctl status pgbastion` on \(node)")
+            hint: "check `systemctl status pgbastion` on \(node)")
     }
 
     private static func daemonPlan(_ name: NodeName, _ hold: Double, _ view: ClusterView) throws(BastionError) -> OperationPlan {
@@ -197,7 +197,7 @@ package enum NodeRestartOperation: CatalogueOperation {
                 view.check("cluster.has_quorum"), view.check("no_operation_in_progress"),
                 PlanCheck("node.healthy", node.state != "unreachable", or: "node \"\(name)\" does not report"),
             ],
-            steps: (hold > 0 ? ["take a restart hold of \(DecimalText.age(hold)): nobody is promoted"] : [])
-                + ["end the daemon of \(name); its supervisor starts it again", "PostgreSQL on \(name) serves on"])
+            steps: (hold > 0 ? ["take a restart hold of \(DecimalText.age(hold)) to suppress failover"] : [])
+                + ["stop the daemon of \(name); its supervisor starts it again", "PostgreSQL on \(name) keeps running"])
     }
 }

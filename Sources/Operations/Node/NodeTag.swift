@@ -11,10 +11,9 @@ package enum NodeTagOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "node.tag", summary: "set a node's tags for failover, cascading replication and load balancing",
         discussion: """
-            TAG=VALUE sets a tag, TAG- takes back what this command set. What is set here wins over node.tags in the node's \
-            configuration file. Tags: nofailover, failover_priority, nosync, sync_priority, noloadbalance, clonefrom, \
-            replicatefrom, nostream. Without any, or with --list, the tags are shown with who said them. Custom tags are set in \
-            the file only.
+            TAG=VALUE sets a tag and overrides node.tags in the node's configuration file; TAG- reverts to the file. Tags: nofailover, \
+            failover_priority, nosync, sync_priority, noloadbalance, clonefrom, replicatefrom, nostream. Without arguments, or with \
+            --list, shows each tag and its source. Custom tags are set in the file only.
             """,
         parameters: [
             .theNode(example: "node3"),

@@ -65,7 +65,7 @@ package enum PgconfigUnsetOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "pgconfig.unset", summary: "stop managing settings of PostgreSQL",
-        discussion: "Each node goes back to what its own configuration says.",
+        discussion: "Each node reverts to its own configuration files.",
         parameters: [
             ParameterDefinition(
                 name: "names", kind: .textList, help: "the settings", isRequired: true, position: 0, example: "work_mem"),
@@ -149,7 +149,7 @@ package struct PgconfigChange: Sendable {
             let reason = "logical slot \"\(slot)\" on \(node.name) needs wal_level = logical"
             throw BastionError(
                 .preconditionFailed, "refused: \(reason)", detail: "check pgconfig.allowed. Nothing was changed.",
-                hint: "when nobody needs it any more: `pgbastion slot drop \(node.name) \(slot)`",
+                hint: "if it is no longer needed: `pgbastion slot drop \(node.name) \(slot)`",
                 checks: [FailedCheck(id: "pgconfig.allowed", path: PostgresParameterRules.walLevel, actual: reason)])
         }
     }
@@ -211,7 +211,7 @@ package struct PgconfigChange: Sendable {
         if last == nil { last = await context.gateway.view() }
         guard let view = last else { return PgconfigOutput(before) }
         var output = PgconfigOutput(view, changed: changed)
-        output.notes = PgconfigChange.missing(in: view).map { "\($0) has not taken the settings yet" }
+        output.notes = PgconfigChange.missing(in: view).map { "\($0) has not applied the settings yet" }
         return output
     }
 

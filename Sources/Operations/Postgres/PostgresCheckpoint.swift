@@ -21,7 +21,7 @@ package enum PostgresCheckpointOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "postgres.checkpoint", summary: "run a checkpoint, by default on the primary",
-        discussion: "On a replica it is a restart point.",
+        discussion: "On a replica, this is a restartpoint.",
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "on this node", position: 0, example: "node2")
         ],

@@ -68,7 +68,7 @@ extension RaftDigestOperation.Output.Node {
     fileprivate init(_ name: NodeName, _ answer: Result<NodeReply, BastionError>) {
         switch answer {
         case .success(.inspected(.digest(let mark))): self.init(name: name, sha256: mark.sha256, index: mark.index, reason: nil)
-        case .success: self.init(name: name, sha256: nil, index: nil, reason: "its release cannot say")
+        case .success: self.init(name: name, sha256: nil, index: nil, reason: "not supported by its version")
         case .failure(let error): self.init(name: name, sha256: nil, index: nil, reason: error.message)
         }
     }

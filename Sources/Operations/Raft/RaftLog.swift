@@ -35,10 +35,10 @@ package enum RaftLogOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "raft.log", summary: "list the last entries of the log, without their contents",
-        discussion: "Older entries lie in a snapshot and are not listed.",
+        discussion: "Entries that were compacted into a snapshot are not listed.",
         parameters: [
             ParameterDefinition(
-                name: "tail", kind: .integer, help: "at most so many", defaultText: "20", example: "100", limits: ListLimit.limits),
+                name: "tail", kind: .integer, help: "how many to show", defaultText: "20", example: "100", limits: ListLimit.limits),
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the log of this node; default is the one that answers", example: "node2"),
         ],

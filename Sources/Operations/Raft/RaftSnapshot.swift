@@ -47,7 +47,7 @@ package enum RaftSnapshotOperation: CatalogueOperation {
         for (node, answer) in await context.askAll(names, .inspect(.snapshot), limit: .seconds(20)) {
             switch answer {
             case .success(.inspected(.snapshot(let term, let index))): nodes.append(.init(name: node, term: term, index: index))
-            case .success: failed.append(.init(name: node, reason: "its release cannot"))
+            case .success: failed.append(.init(name: node, reason: "not supported by its version"))
             case .failure(let error): failed.append(.init(name: node, reason: error.message))
             }
         }

@@ -5,7 +5,7 @@ package enum RaftStatusOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {}
 
     package static let definition = OperationDefinition(
-        name: "raft.status", summary: "show state, leader, term, indexes and quorum of Raft",
+        name: "raft.status", summary: "show the Raft state, leader, term, indexes and quorum",
         examples: ["pgbastion raft status"], aliases: ["raft"])
 
     package static func perform(
@@ -48,7 +48,7 @@ package struct RaftStatusOutput: OperationOutput {
         appliedIndex = raft.appliedIndex
         lastLogIndex = raft.lastLogIndex
         lastContactMs = raft.lastContactMilliseconds
-        lastContactMsReason = raft.lastContactMilliseconds == nil ? "no leader was heard yet" : nil
+        lastContactMsReason = raft.lastContactMilliseconds == nil ? "no contact with a Raft leader yet" : nil
         voters = raft.voters
         votersReachable = raft.votersReachable
         hasQuorum = raft.hasQuorum

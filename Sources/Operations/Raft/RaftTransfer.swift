@@ -18,7 +18,7 @@ package enum RaftTransferOperation: CatalogueOperation {
         package var text: String { plan?.text ?? summary }
         package var names: [String] { to.map { [$0.rawValue] } ?? [] }
         package var warnings: [String] {
-            vipMoved ? ["the virtual IP address moves with the leadership; clients connect again"] : []
+            vipMoved ? ["the virtual IP address moves with the Raft leader; clients must reconnect"] : []
         }
     }
 
@@ -27,7 +27,7 @@ package enum RaftTransferOperation: CatalogueOperation {
         discussion: "Without NODE the best caught-up voter is taken. The primary stays where it is.",
         parameters: [
             ParameterDefinition(
-                name: "node", kind: .nodeName, help: "the voter that shall lead", position: 0, example: "node2")
+                name: "node", kind: .nodeName, help: "the new Raft leader", position: 0, example: "node2")
         ],
         risk: .disruptive, scope: .leader, checks: ["peer.caught_up", "peer.is_voter"],
         errorCodes: [.preconditionFailed, .notLeader, .noLeader, .notFound, .timeout],
@@ -53,12 +53,12 @@ package enum RaftTransferOperation: CatalogueOperation {
         }
         guard let moved, let leader = moved.raft.leader else {
             throw BastionError(
-                .timeout, "leadership did not move within \(DurationValue(limit))",
-                hint: "look with `pgbastion raft status`")
+                .timeout, "Raft leadership did not move within \(DurationValue(limit))",
+                hint: "see `pgbastion raft status`")
         }
         return Output(
             from: old, to: leader, term: moved.raft.term, alreadySo: false,
-            summary: "\(leader) leads (term \(moved.raft.term)); the primary is unchanged",
+            summary: "\(leader) is the Raft leader (term \(moved.raft.term)); the primary is unchanged",
             vipMoved: addressMoves(before, to: leader, moved), plan: nil)
     }
 

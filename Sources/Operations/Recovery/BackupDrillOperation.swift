@@ -2,7 +2,7 @@ import ClusterModel
 
 extension BackupOperations {
     package static let drill: OperationDefinition = OperationDefinition(
-        name: "backup.drill", summary: "try a restore without touching this node",
+        name: "backup.drill", summary: "test a restore without changing this node",
         discussion: """
             Verifies the backup, restores the cluster state into a scratch directory and starts an isolated member on it.
             --data also restores the PostgreSQL data there, replays the WAL archive and runs a query. It reports the RTO

@@ -33,8 +33,8 @@ package enum RecoveryOperations {
     /// Runbooks of version 1.0 may have them (decision 0030).
     private static let formerParameters = [
         ParameterDefinition(name: "force", kind: .flag, help: "as assume_dead"),
-        ParameterDefinition(name: "voters", kind: .textList, help: "the nodes that shall vote again: this one, and those to be added next"),
-        ParameterDefinition(name: "allow_older", kind: .flag, help: "an old archive is meant: no warning of its age or of newer ones"),
+        ParameterDefinition(name: "voters", kind: .textList, help: "the future voters: this one, and those to be added next"),
+        ParameterDefinition(name: "allow_older", kind: .flag, help: "do not warn about the backup's age or about newer backups"),
     ]
 
     package static let restore = OperationDefinition.local(
@@ -56,11 +56,11 @@ package enum RecoveryOperations {
                 raisesRiskTo: .destructive),
             ParameterDefinition(name: "to", kind: .text, help: "only unpack, into a new or empty directory", example: "/tmp/look"),
             ParameterDefinition(
-                name: "section", kind: .choice, help: "only this part, through changes of the running cluster", choices: ["pgconfig"],
+                name: "section", kind: .choice, help: "restore only this part, into the running cluster", choices: ["pgconfig"],
                 raisesRiskTo: .disruptive),
             ParameterDefinition(
-                name: "undo", kind: .flag, help: "put the directory from before the last restore back", raisesRiskTo: .destructive),
-            ParameterDefinition(name: "as_new_node", kind: .flag, help: "this node need not be a member in the archive"),
+                name: "undo", kind: .flag, help: "undo the last restore", raisesRiskTo: .destructive),
+            ParameterDefinition(name: "as_new_node", kind: .flag, help: "allow a node name that is not a member in the backup"),
             ParameterDefinition(name: "assume_dead", kind: .flag, help: "proceed even if members are reachable"),
             ParameterDefinition(name: "override", kind: .textList, help: "skip this check", example: "unsealed"),
             ParameterDefinition(name: "node", kind: .text, help: "the member to restore; refused if the configuration file names another"),
@@ -88,17 +88,17 @@ package enum RecoveryOperations {
     package static let raftRecover = OperationDefinition.local(
         "raft.recover", "recover from one survivor after a permanent loss of quorum",
         discussion: """
-            Without an option it only looks: what this stopped node knows, whether the other voters answer, which survivor has
-            the most of the cluster's state and which the newest PostgreSQL data. Run it on each survivor with -o json and
-            give the files with --with. --apply makes a new cluster of this node alone with everything it has: new cluster id,
-            next epoch, paused; the old directory is kept beside it. --undo puts it back, until the first start.
+            Without options, prints a recovery report: this stopped node's state, whether the other voters respond, and which
+            survivors have the newest cluster state and the newest PostgreSQL data. Run it on each survivor with -o json, and pass
+            the files with --with. --apply bootstraps a paused cluster of this node alone, with a new cluster id and the next
+            epoch, and keeps the old Raft directory. --undo reverses that, until the first start.
             """,
         parameters: [
             ParameterDefinition(name: "plan", kind: .flag, help: "only look (the default)"),
             ParameterDefinition(
                 name: "apply", kind: .flag, help: "bootstrap a cluster of this node with its state; the daemon is stopped",
                 raisesRiskTo: .destructive),
-            ParameterDefinition(name: "undo", kind: .flag, help: "put the directory from before back", raisesRiskTo: .destructive),
+            ParameterDefinition(name: "undo", kind: .flag, help: "undo the last recovery", raisesRiskTo: .destructive),
             ParameterDefinition(
                 name: "with", kind: .textList, help: "what this command printed on another survivor with -o json; may be repeated",
                 example: "node2.json"),
@@ -118,14 +118,14 @@ package enum RecoveryOperations {
         ], modes: ["apply", "undo"])
 
     package static let nodeReset = OperationDefinition.local(
-        "node.reset", "empty the Raft directory of this node, keeping the old one beside it",
+        "node.reset", "move this node's Raft directory aside and start with an empty one",
         discussion: """
-            The daemon is stopped. PostgreSQL's data is not touched. Afterwards the node belongs to no cluster; start it and add
+            The daemon must be stopped. PostgreSQL's data is not changed. The node then belongs to no cluster: start it, and add
             it with `pgbastion peer add` or `pgbastion node rejoin` on a member.
             """,
         parameters: [
             ParameterDefinition(
-                name: "purge_older", kind: .duration, help: "also remove what earlier resets and undone restores kept, if older than this",
+                name: "purge_older", kind: .duration, help: "delete directories kept by resets and undone restores, if older than this",
                 example: "30d"),
             ParameterDefinition(
                 name: "bootstrap", kind: .flag,
@@ -139,11 +139,10 @@ package enum RecoveryOperations {
     package static let configInit = OperationDefinition.local(
         "config.init", "write the configuration file of a new node",
         discussion: """
-            Writes the file with mode 0640, and beside it a token file with mode 0600 unless there is one. PostgreSQL's
-            programs and data are looked for where Debian has them. With --join the cluster-wide part is taken from a running
-            member: HOST[:PORT] is its Raft port, a URL its API. By way of the Raft port the daemon then joins by itself when it
-            is started. --token-file names a copy of the members' token, or - for standard input: the member must
-            have the same, and this node gets it. Refuses an existing file; --force prints the difference first and keeps the
+            Writes the file with mode 0640 and, if there is none, an API token file with mode 0600. PostgreSQL's programs and data
+            are detected in Debian's locations. --join copies the cluster-wide keys from a running member: HOST[:PORT] is its Raft
+            port, a URL its API. With the Raft port, the daemon joins automatically when started. --token-file names a copy of the
+            members' API token, or - for standard input. An existing file is refused; --force prints the differences and keeps the
             old file as FILE.old. --from-backup also takes the node-level settings (backups, hooks, paths), the site runbooks and
             pgBackRest's configuration from a backup.
             """,
@@ -152,7 +151,7 @@ package enum RecoveryOperations {
             ParameterDefinition(
                 name: "address", kind: .text,
                 help: "address at which the other nodes reach it; default: the one towards --join, or the only one", example: "10.0.1.1"),
-            ParameterDefinition(name: "bootstrap", kind: .flag, help: "this node founds the cluster"),
+            ParameterDefinition(name: "bootstrap", kind: .flag, help: "this node bootstraps the cluster"),
             ParameterDefinition(name: "join", kind: .text, help: "a running member of the cluster to join", example: "10.0.1.1"),
             ParameterDefinition(name: "token_file", kind: .text, help: "file with the token of the members, or -", example: "api-token"),
             ParameterDefinition(name: "from_backup", kind: .text, help: "with --join: backup that has the site's files", example: "latest"),
@@ -160,7 +159,7 @@ package enum RecoveryOperations {
             ParameterDefinition(name: "out", kind: .text, help: "file to write instead of --config", example: "node1.yaml"),
             ParameterDefinition(name: "force", kind: .flag, help: "replace an existing file"),
             ParameterDefinition(
-                name: "set", kind: .textList, help: "another key, KEY=VALUE; an empty value leaves the key out",
+                name: "set", kind: .textList, help: "another key, KEY=VALUE; an empty value omits the key",
                 example: "raft.bind_port=8301"),
         ],
         examples: [

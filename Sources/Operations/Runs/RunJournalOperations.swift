@@ -52,7 +52,7 @@ package enum RunJournalOperation: CatalogueOperation {
         // A leader of an older version could not decode the question.
         guard view.featureLevel ?? FeatureLevel.first >= FeatureLevel.journals else { return Output(lines: []) }
         // Only the leader has certainly applied everything that was acknowledged.
-        guard let leader = view.raft.leader else { throw BastionError(.noLeader, "the cluster has no leader") }
+        guard let leader = view.raft.leader else { throw BastionError(.noLeader, "the cluster has no Raft leader") }
         guard case .inspected(.journal(let lines)) = try await context.ask(leader, .inspect(.journal(runID: input.runID))) else {
             throw BastionError(.unavailable, "node \"\(leader)\" did not return the journal")
         }

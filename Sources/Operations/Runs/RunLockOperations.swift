@@ -65,7 +65,7 @@ package enum RunBeatOperation: CatalogueOperation {
 /// `run.release`: the lock of a run is given back.
 package enum RunReleaseOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
-        name: "run.release", summary: "give the lock of a run back", parameters: [RunParameters.id], risk: .reversible, scope: .leader,
+        name: "run.release", summary: "release the lock of a run", parameters: [RunParameters.id], risk: .reversible, scope: .leader,
         errorCodes: [.noLeader])
 
     package static func perform(_ input: RunBeatOperation.Input, in context: OperationContext) async throws(BastionError) -> RunNote {
@@ -81,7 +81,7 @@ package enum RunRecordOperation: CatalogueOperation {
         package init(summary: String) { self.summary = summary }
     }
     package static let definition = OperationDefinition(
-        name: "run.record", summary: "note how far a run is",
+        name: "run.record", summary: "record the progress of a run",
         parameters: [
             ParameterDefinition(
                 name: "summary", kind: .text, help: "the run as JSON", isRequired: true, limits: ParameterLimits(longest: 65_536))

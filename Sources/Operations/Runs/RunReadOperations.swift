@@ -61,7 +61,7 @@ package enum RunOutcomeOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "run.outcome", summary: "tell what became of a call",
+        name: "run.outcome", summary: "show the outcome of a call",
         parameters: [
             ParameterDefinition(
                 name: "key", kind: .text, help: "its idempotency key", isRequired: true, limits: ParameterLimits(longest: 128))
@@ -73,9 +73,9 @@ package enum RunOutcomeOperation: CatalogueOperation {
             throw BastionError(.invalidRequest, "field \"key\" must be 1 to 128 of the characters A-Z a-z 0-9 . _ -")
         }
         // Only the leader has certainly applied everything that was acknowledged.
-        guard let leader = await context.gateway.view().raft.leader else { throw BastionError(.noLeader, "the cluster has no leader") }
+        guard let leader = await context.gateway.view().raft.leader else { throw BastionError(.noLeader, "the cluster has no Raft leader") }
         guard case .inspected(.outcome(let outcome)) = try await context.ask(leader, .inspect(.outcome(key))) else {
-            throw BastionError(.unavailable, "node \"\(leader)\" cannot say what became of a call")
+            throw BastionError(.unavailable, "node \"\(leader)\" did not report the outcome of the call")
         }
         guard let outcome else { return Output(known: false, state: "unknown", message: "never heard of", operation: nil) }
         return Output(known: true, state: state(outcome), message: outcome.message, operation: outcome.operation.map { OperationRow($0) })

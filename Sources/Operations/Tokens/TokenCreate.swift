@@ -14,9 +14,8 @@ package enum TokenCreateOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "token.create", summary: "create a named API token",
         discussion: """
-            The value is printed once and kept nowhere: the cluster keeps a digest. `read` may read what \
-            `api.protect_reads` closes, `operate` may do everything that is not destructive, `admin` everything. Only an \
-            admin token, or the unix socket, may manage tokens.
+            The value is printed once; the cluster stores only a digest. `read` permits reads when `api.protect_reads` is set, `operate` \
+            everything that is not destructive, and `admin` everything. Managing API tokens needs an admin token or the Unix socket.
             """,
         parameters: [
             ParameterDefinition(

@@ -6,7 +6,7 @@ package enum TokenListOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "token.list", summary: "list the named API tokens",
-        discussion: "Values are kept nowhere and cannot be shown. `api.auth_token` is not listed: it is each node's own.",
+        discussion: "Values are not stored and cannot be shown. `api.auth_token` is not listed: it is each node's own.",
         examples: ["pgbastion token list"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> TokenListOutput {

@@ -58,6 +58,6 @@ package struct TokenOutput: OperationOutput {
         let isRepeated = seen.map { $0.fingerprint != fingerprint } ?? false
         return TokenOutput(
             name: name, role: seen?.role, createdAt: seen?.createdAt, value: isRepeated ? nil : minted.value,
-            valueReason: "this request was carried out before; a value is shown once", summary: reply.summary)
+            valueReason: "this request was already executed; a value is shown once", summary: reply.summary)
     }
 }

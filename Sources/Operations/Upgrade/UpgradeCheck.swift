@@ -17,14 +17,14 @@ package enum UpgradeCheckOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "upgrade-check", summary: "tell whether the cluster is ready for an upgrade",
+        name: "upgrade-check", summary: "check whether the cluster is ready for an upgrade",
         discussion: """
-            Judges the cluster, and with --to or --binary the step to that version: configuration, state schema, feature level, \
-            protocol, PostgreSQL. Lists the nodes in the order to upgrade them. Exits 0 when ready, 2 when not, 10 for a version this \
-            program knows nothing of; the binary of that version can tell for itself with --binary.
+            Checks the cluster and, with --to or --binary, its compatibility with that version: configuration, state schema, feature \
+            level, protocol and PostgreSQL. Lists the nodes in upgrade order. Exits 0 if ready, 2 if not, and 10 for a version that this \
+            program does not know; use --binary for that.
             """,
         parameters: [
-            ParameterDefinition(name: "to", kind: .text, help: "version to go to", example: "1.1.0"),
+            ParameterDefinition(name: "to", kind: .text, help: "target version", example: "1.1.0"),
             ParameterDefinition(
                 name: "binary", kind: .text,
                 help: "program or .deb of that version on this machine; it is run with `version` and `config validate`",
@@ -45,7 +45,7 @@ package enum UpgradeCheckOperation: CatalogueOperation {
         guard input.sha256 == nil else { throw BastionError(.invalidRequest, "--sha256 needs --binary") }
         guard input.binary == nil || input.binaryReport != nil else {
             throw BastionError(
-                .invalidRequest, "a daemon runs no binary it is told of",
+                .invalidRequest, "a daemon does not run programs on request",
                 hint: "use the command line: `pgbastion upgrade-check --binary PATH`")
         }
         let target = try target(input)

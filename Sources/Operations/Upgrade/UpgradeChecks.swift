@@ -36,8 +36,8 @@ enum UpgradeChecks {
                 return .ok("configuration version \(own)")
             },
             DiagnosisCheck(
-                "upgrade", "state_schema", .error, needs: .cluster, asks: "the target reads the state that is there",
-                hint: "do not start that version on this state: it would refuse, and no backup made here fits it"
+                "upgrade", "state_schema", .error, needs: .cluster, asks: "the target version can read the cluster state",
+                hint: "do not start that version on this state: it would refuse, and it cannot restore this version's backups"
             ) { subject in
                 let written = BuildInformation.stateSchema.write
                 let range = target.stateSchema
@@ -48,7 +48,7 @@ enum UpgradeChecks {
                 return featureLevelRefusal(of: target, committed: committed) ?? .ok("state schema \(written), feature level \(committed)")
             },
             DiagnosisCheck(
-                "upgrade", "protocol", .error, needs: .cluster, asks: "the target and the present nodes speak to each other",
+                "upgrade", "protocol", .error, needs: .cluster, asks: "the target version's protocol is compatible with the nodes",
                 hint: "upgrade in smaller steps"
             ) { _ in
                 let (own, other) = (BuildInformation.protocolRange, target.protocolRange)
@@ -65,7 +65,7 @@ enum UpgradeChecks {
                 let known = nodes.compactMap { node in node.postgresVersion.map { (node.name, $0 / 10000) } }
                 let wrong = known.filter { !(target.postgres.oldest...target.postgres.newest ~= $0.1) }
                 guard wrong.isEmpty else { return .fail(wrong.map { "\($0.0) has PostgreSQL \($0.1)" }.joined(separator: ", ")) }
-                guard known.count == nodes.count, !known.isEmpty else { return .skipped("not every node told its version") }
+                guard known.count == nodes.count, !known.isEmpty else { return .skipped("not every node reported its version") }
                 return .ok("PostgreSQL " + Set(known.map(\.1)).sorted().map { "\($0)" }.joined(separator: ", "))
             },
         ]

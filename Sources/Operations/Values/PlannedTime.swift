@@ -24,7 +24,7 @@ package struct PlannedTime: Sendable, Hashable {
             throw PlannedTime.refusal("\"\(text.prefix(64))\" is not a time", "write 2026-02-17T03:00+01:00, 2026-02-17T02:00Z or +2h")
         }
         let said = PlannedChange.text(milliseconds, zoneMinutes: zoneMinutes)
-        guard milliseconds >= present else { throw PlannedTime.refusal("\(said) is over", "give a time that is to come, or `+2h`") }
+        guard milliseconds >= present else { throw PlannedTime.refusal("\(said) is in the past", "give a future time, or `+2h`") }
         guard milliseconds - present <= PlannedTime.latest else { throw PlannedTime.refusal("\(said) is more than a year away", nil) }
     }
 
@@ -35,6 +35,6 @@ package struct PlannedTime: Sendable, Hashable {
 
 extension ParameterDefinition {
     static let beginsAt = ParameterDefinition(
-        name: "at", kind: .text, help: "begin then, not now: `2026-02-17 03:00` in the zone of this machine, with a zone, or `+2h`",
+        name: "at", kind: .text, help: "schedule it: `2026-02-17 03:00` in local time, with a zone, or `+2h`",
         example: "+2h", limits: ParameterLimits(longest: 64, form: "^\\+[1-9][0-9]?[mh]$"))
 }

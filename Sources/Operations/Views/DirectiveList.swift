@@ -10,8 +10,8 @@ package enum DirectiveListOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "directive.list", summary: "list the Raft leader's directives to nodes",
         parameters: [
-            ParameterDefinition(name: "node", kind: .nodeName, help: "only orders to this node", example: "node1"),
-            ParameterDefinition(name: "status", kind: .text, help: "only orders in this status", example: "pending"),
+            ParameterDefinition(name: "node", kind: .nodeName, help: "only directives for this node", example: "node1"),
+            ParameterDefinition(name: "status", kind: .text, help: "only directives with this status", example: "pending"),
         ],
         examples: ["pgbastion directive list", "pgbastion directive list --status pending"], aliases: ["directives"])
 

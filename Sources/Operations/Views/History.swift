@@ -33,10 +33,10 @@ package enum HistoryOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "history", summary: "list past failovers and switchovers, and planned changes that were refused",
+        name: "history", summary: "list past failovers and switchovers, and refused scheduled operations",
         parameters: [
             ParameterDefinition(
-                name: "n", kind: .integer, help: "at most so many", defaultText: "20", example: "5", limits: ListLimit.limits)
+                name: "n", kind: .integer, help: "how many to show", defaultText: "20", example: "5", limits: ListLimit.limits)
         ],
         examples: ["pgbastion history", "pgbastion history -n 5"])
 
@@ -61,7 +61,7 @@ package enum HistoryOperation: CatalogueOperation {
         let refused = (view.plans ?? []).filter { $0.status == .refused }.map { plan in
             Output.Change(
                 at: WallTime.text(milliseconds: plan.endedAt ?? plan.at), kind: "refused", from: nil, to: plan.action.node, timeline: nil,
-                lsn: nil, reason: "\(plan.action.text), planned for \(plan.beginText): \(plan.message)", lostBytesMax: nil)
+                lsn: nil, reason: "\(plan.action.text), scheduled for \(plan.beginText): \(plan.message)", lostBytesMax: nil)
         }
         return Output(changes: Array((operations + older + refused).sorted { $0.at > $1.at }.prefix(limit)))
     }

@@ -16,8 +16,8 @@ package enum LogsOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "logs", summary: "show log lines of one node or of all, oldest first",
         discussion:
-            "Each daemon keeps its last 4096 lines in memory; what is older is in its journal. With -f it goes on with\n"
-            + "what comes, until it is interrupted. `journalctl -u pgbastion` shows the same lines on the node itself.",
+            "Each daemon keeps its last 4096 lines in memory; older ones are in the journal. With -f, new lines are\n"
+            + "followed until interrupted. `journalctl -u pgbastion` shows the same lines on the node itself.",
         parameters: [
             ParameterDefinition(
                 name: "event", kind: .choice, help: "only lines about this", choices: LogTopic.allCases.map(\.rawValue),
@@ -29,11 +29,11 @@ package enum LogsOperation: CatalogueOperation {
                 name: "since", kind: .text, help: "not before this time, or this long ago", example: "2h",
                 limits: ParameterLimits(form: "^[1-9][0-9]{0,3}(s|m|h)$")),
             ParameterDefinition(
-                name: "n", kind: .integer, help: "at most so many of the newest", defaultText: "100", example: "20",
+                name: "n", kind: .integer, help: "how many to show", defaultText: "100", example: "20",
                 limits: ListLimit.limits),
-            ParameterDefinition(name: "follow", kind: .flag, help: "wait for more"),
+            ParameterDefinition(name: "follow", kind: .flag, help: "follow new entries"),
             ParameterDefinition(
-                name: "after", kind: .integer, help: "only with a higher number", example: "1771293600123000",
+                name: "after", kind: .integer, help: "only entries after this number", example: "1771293600123000",
                 limits: ParameterLimits(minimum: 0)),
         ],
         errorCodes: [.notFound, .invalidRequest, .unavailable],
@@ -44,7 +44,7 @@ package enum LogsOperation: CatalogueOperation {
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> LogsOutput {
         let view = await context.gateway.view()
         guard input.node == nil || input.all != true else {
-            throw BastionError(.invalidRequest, "fields \"node\" and \"all\" exclude each other")
+            throw BastionError(.invalidRequest, "fields \"node\" and \"all\" cannot be combined")
         }
         var nodes = input.all == true ? view.nodes.map(\.name) : [view.node]
         if let node = input.node { nodes = [try view.requireNode(node).name] }

@@ -13,8 +13,8 @@ package enum OpCancelOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "op.cancel", summary: "end an operation before its point of no return",
         discussion: """
-            A switchover ends with the old primary writable. A failover that waits for proof is given up; unless automatic failover \
-            is paused, the leader begins another one by itself while no primary serves.
+            A cancelled switchover leaves the old primary writable. A cancelled failover starts again automatically while there is no \
+            primary, unless automatic failover is paused.
             """,
         parameters: [.operationID],
         risk: .disruptive, scope: .leader, checks: ["operation.cancellable"], isIdempotent: false,

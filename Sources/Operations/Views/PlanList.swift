@@ -51,7 +51,7 @@ extension ClusterView {
 
     func requirePlan(_ id: String) throws(BastionError) -> PlannedChange {
         if let found = plans?.first(where: { $0.id == id }) { return found }
-        throw BastionError(.notFound, "plan \"\(id.prefix(100))\" is not known", hint: "list planned changes with `pgbastion plan list`")
+        throw BastionError(.notFound, "scheduled operation \"\(id.prefix(100))\" is not known", hint: "see `pgbastion plan list`")
     }
 }
 
@@ -62,7 +62,7 @@ package enum PlanListOperation: CatalogueOperation {
     package struct Output: OperationOutput {
         package var plans: [PlanRow]
         package var text: String {
-            guard !plans.isEmpty else { return "nothing is planned" }
+            guard !plans.isEmpty else { return "no operations are scheduled" }
             var table = TextTable("ID", "CHANGE", "BEGINS", "STATE", "BY", "MESSAGE")
             for row in plans { table.add(row.id, row.change, row.begins, row.state, row.by, row.message.isEmpty ? "-" : row.message) }
             return table.text
@@ -91,9 +91,9 @@ package enum PlanCancelOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "plan.cancel", summary: "cancel a scheduled operation",
-        discussion: "Of a restart of several servers those that are left are not restarted any more.",
+        discussion: "In a rolling restart, the remaining servers are not restarted.",
         parameters: [
-            ParameterDefinition(name: "id", kind: .text, help: "id of the plan", isRequired: true, position: 0, example: "plan-48231")
+            ParameterDefinition(name: "id", kind: .text, help: "id from `plan list`", isRequired: true, position: 0, example: "plan-48231")
         ],
         risk: .reversible, scope: .leader, checks: ["plan.open"], errorCodes: [.preconditionFailed, .notFound, .noLeader],
         examples: ["pgbastion plan cancel plan-48231"])

@@ -23,7 +23,8 @@ package enum ReplicationSlotsOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "replication.slots", summary: "list replication slots and the WAL they retain",
         discussion: """
-            READY_ON names the replicas on which the consumer of a logical slot goes on when one of them becomes the primary.
+            READY_ON names the replicas that have a usable copy of a logical slot, so that its consumer can continue after a
+            failover.
             """,
         examples: ["pgbastion replication slots", "pgbastion slots"], aliases: ["slots"])
 

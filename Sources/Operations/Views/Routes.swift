@@ -74,6 +74,6 @@ extension ClusterView {
     package var primaryReason: String {
         if splitBrain { return "two writable servers were seen" }
         guard let primary else { return "no node is assigned as primary" }
-        return "the appointment of \(primary.name) is \(primary.phase)"
+        return "the promotion of \(primary.name) is in phase \(primary.phase)"
     }
 }

@@ -59,7 +59,7 @@ actor CloneCopier: ServerComponent {
         let end = source.history.first { $0.timeline == control.timeline }?.switchPoint
         guard control.timeline == source.timeline || end.map({ control.checkpointLSN <= $0 }) ?? false else {
             throw BastionError(
-                .failed, "method \"\(method.name)\" delivered data of a branch that the cluster has left",
+                .failed, "method \"\(method.name)\" restored data from an abandoned timeline",
                 detail: "timeline \(control.timeline) at \(control.checkpointLSN)", hint: "make a new backup")
         }
     }

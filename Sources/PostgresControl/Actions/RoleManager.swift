@@ -82,7 +82,7 @@ actor RoleManager: ServerComponent {
             SELECT datname FROM pg_database d WHERE datname = current_database()
               AND NOT EXISTS (SELECT FROM aclexplode(d.datacl) a JOIN pg_roles r ON r.oid = a.grantee
                 WHERE a.privilege_type = 'CONNECT' AND r.rolname = \(ServerWorker.literal(user)))
-            """, "look at the privileges of role \"\(user)\"")
+            """, "read the privileges of role \"\(user)\"")
         guard let database = missing.value else { return }
         try await query(
             "GRANT CONNECT ON DATABASE \(ServerWorker.identifier(database)) TO \(ServerWorker.identifier(user))",
@@ -95,7 +95,7 @@ actor RoleManager: ServerComponent {
         for function in ServiceRights.functions {
             let granted = try await query(
                 "SELECT has_function_privilege(\(user), 'pg_catalog.\(function)', 'EXECUTE')",
-                "look at the privileges of role \"\(input.rewindUser)\"")
+                "read the privileges of role \"\(input.rewindUser)\"")
             guard granted.value != "t" else { continue }
             try await query(
                 "GRANT EXECUTE ON FUNCTION pg_catalog.\(function) TO \(ServerWorker.identifier(input.rewindUser))",

@@ -72,7 +72,7 @@ actor ServerLook {
         do {
             guard let names = try DurableFiles.list(input.unarchivedWAL)?.filter(ArchiveBacklog.isWALFile), !names.isEmpty else {
                 guard DurableFiles.exists(input.restoredMark) else { return nil }
-                return "this cluster was made from a backup and archives nothing yet: give it an archive of its own, "
+                return "this cluster was restored from a backup and does not archive WAL yet: give it its own WAL archive, "
                     + "or set archive_mode=off with `pgbastion pgconfig set`"
             }
             return

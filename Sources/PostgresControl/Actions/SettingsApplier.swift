@@ -180,7 +180,7 @@ actor SettingsApplier: ServerComponent {
             let decisive = ["synchronous_standby_names", "primary_conninfo", "primary_slot_name"]
             return row == [file.fingerprint] + decisive.map { file.settings[$0] }
         } catch {
-            throw error.error("could not look at the settings of a new session")
+            throw error.error("could not read the settings of a new session")
         }
     }
 

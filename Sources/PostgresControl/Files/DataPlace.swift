@@ -57,7 +57,7 @@ struct DataPlace: Sendable {
     func requireRights() throws(BastionError) {
         guard isFixed else { return }
         var status = stat()
-        guard stat(path, &status) == 0 else { throw DurableFiles.failure("could not look at", path) }
+        guard stat(path, &status) == 0 else { throw DurableFiles.failure("could not stat", path) }
         guard status.st_uid == geteuid(), access(path, W_OK | X_OK) == 0 else {
             throw BastionError(
                 .preconditionFailed, "cannot fill \"\(path)\": it belongs to another user",
@@ -67,7 +67,7 @@ struct DataPlace: Sendable {
             throw BastionError(.preconditionFailed, "cannot replace \"\(path)\": another disk is mounted at \"\(other)\"")
         }
         // PostgreSQL refuses a directory that others may read.
-        if status.st_mode & 0o027 != 0, chmod(path, 0o700) != 0 { throw DurableFiles.failure("could not close to others", path) }
+        if status.st_mode & 0o027 != 0, chmod(path, 0o700) != 0 { throw DurableFiles.failure("could not chmod", path) }
     }
 
     /// Gives a complete copy its place; the directory is missing or empty.

@@ -102,7 +102,7 @@ struct CopyTool: Sendable {
         guard hasSpace() else {
             throw BastionError(
                 .preconditionFailed,
-                "method \"\(method.name)\" was ended: there is hardly any free space in \"\(DurableFiles.parent(of: directory))\"",
+                "method \"\(method.name)\" was stopped: almost no free space is left in \"\(DurableFiles.parent(of: directory))\"",
                 hint: "remove quarantined directories or enlarge the disk")
         }
         guard !deadline.isOver else {
@@ -175,7 +175,7 @@ struct CopyTool: Sendable {
         for name in try DurableFiles.list(directory + "/pg_replslot") ?? [] {
             try deleter.delete(slot: name, dataDirectory: directory, reason: "a slot of the backup's source")
         }
-        guard chmod(directory, 0o700) == 0 else { throw DurableFiles.failure("could not close to others", directory) }
+        guard chmod(directory, 0o700) == 0 else { throw DurableFiles.failure("could not chmod", directory) }
     }
 
     /// Barman sets `archive_command = false` in the files it restores, and keeps the originals beside them.

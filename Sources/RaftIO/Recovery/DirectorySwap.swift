@@ -92,7 +92,7 @@ package struct DirectorySwap: Sendable {
     private func halfway(_ error: BastionError, _ kept: String) -> BastionError {
         BastionError(
             .io, "\"\(path)\" is the new directory, but the one from before could not be given its name", detail: error.description,
-            hint: "it is kept as \"\(kept)\"; mend the disk, then start, or go back with --undo", checks: error.checks)
+            hint: "it is kept as \"\(kept)\"; repair the disk, then start, or revert with --undo", checks: error.checks)
     }
 
     private func exchangeContents(_ staged: String, _ aside: String) throws(BastionError) {

@@ -24,7 +24,7 @@ enum DurableFile {
         guard fstat(descriptor, &status) == 0 else { throw failure("examine", path) }
         guard status.st_size <= limit else {
             throw BastionError(
-                .corrupt, "file \"\(path)\" is longer than it can be", detail: "\(status.st_size) bytes, limit \(limit)"
+                .corrupt, "file \"\(path)\" exceeds the size limit", detail: "\(status.st_size) bytes, limit \(limit)"
             )
         }
         let size = Int(status.st_size)

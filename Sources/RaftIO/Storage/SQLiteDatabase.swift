@@ -25,7 +25,7 @@ final class SQLiteDatabase {
             close(descriptor)
         } else if try DurableFile.size(path) < SQLiteDatabase.smallestFile {
             // SQLite would take an empty file for a new database and write to it (ST5).
-            throw RaftLogStore.corrupt("file \"\(path)\" is missing or cut short")
+            throw RaftLogStore.corrupt("file \"\(path)\" is missing or truncated")
         }
         QuotaAsFullDisk.install()
         var opened: OpaquePointer?

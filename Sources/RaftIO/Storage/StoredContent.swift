@@ -45,7 +45,7 @@ struct StoredContent {
         guard base.index == .zero else {
             throw RaftLogStore.corrupt(
                 "no valid snapshot covers the beginning of the Raft log",
-                detail: (["the log begins behind index \(base.index)"] + warnings).joined(separator: "; "))
+                detail: (["the log begins after index \(base.index)"] + warnings).joined(separator: "; "))
         }
         return (nil, warnings)
     }

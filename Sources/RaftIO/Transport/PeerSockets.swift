@@ -37,7 +37,7 @@ struct PeerSockets {
         } catch {
             throw BastionError(
                 .io, "could not listen on \(host), port \(port), for other nodes", detail: "\(error)",
-                hint: "see who uses the port: `ss -ltnp`")
+                hint: "find the process that uses the port: `ss -ltnp`")
         }
     }
 

@@ -9,7 +9,7 @@ extension TransportCore {
         connection.isUndecided = false
         if isTLS {
             connection.tls = server.map { TLSHandler($0) }
-            if server == nil { connection.close(BastionError(.unavailable, "this node has no secret to prove")) }
+            if server == nil { connection.close(BastionError(.unavailable, "this node has no cluster secret")) }
             return connection.tls
         }
         connection.isStranger = !isWelcome(connection)
@@ -33,12 +33,12 @@ extension TransportCore {
     func rulingOfStranger(_ purpose: PeerPurpose) -> Rejection? {
         guard purpose != .probe else { return nil }
         return Rejection(
-            code: .forbidden, message: "node \"\(handlers.hello().nodeName)\" talks only to members that prove the cluster's secret")
+            code: .forbidden, message: "node \"\(handlers.hello().nodeName)\" requires authentication with the cluster secret")
     }
 
     static func otherSecret(at place: String) -> BastionError {
         BastionError(
-            .forbidden, "the node at \(place) does not have the same secret",
+            .forbidden, "authentication with the node at \(place) failed: the cluster secrets differ",
             hint: "give all nodes of the cluster the same raft.secret_file, or the same api.auth_token")
     }
 

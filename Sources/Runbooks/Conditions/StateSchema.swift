@@ -30,18 +30,18 @@ package struct StateSchema: Sendable {
             switch step {
             case .key(let key):
                 if case .list = type {
-                    return .misplaced(key.at, "a list stands before '\(key.value)': choose elements with [*] or [field=value]")
+                    return .misplaced(key.at, "a list precedes '\(key.value)': choose elements with [*] or [field=value]")
                 }
-                guard let fields = type.fields else { return .misplaced(key.at, "'\(key.value)' stands behind \(type.description)") }
+                guard let fields = type.fields else { return .misplaced(key.at, "'\(key.value)' follows \(type.description)") }
                 guard let field = fields.first(where: { $0.name == key.value }) else { return .unknownKey(key, known: fields.map(\.name)) }
                 type = field.type
             case .every:
-                guard case .list(let element, _) = type else { return .misplaced(nil, "[*] stands behind something that is no list") }
+                guard case .list(let element, _) = type else { return .misplaced(nil, "[*] follows something that is not a list") }
                 type = element
                 isMany = true
             case .selector(let conditions):
                 guard case .list(let element, let unique) = type else {
-                    return .misplaced(conditions.first?.field.at, "a selector stands behind something that is no list")
+                    return .misplaced(conditions.first?.field.at, "a selector follows something that is not a list")
                 }
                 for condition in conditions {
                     guard let fields = element.fields else {
@@ -50,7 +50,7 @@ package struct StateSchema: Sendable {
                     guard let field = fields.first(where: { $0.name == condition.field.value }) else {
                         return .unknownKey(condition.field, known: fields.map(\.name))
                     }
-                    guard field.type.isScalar else { return .misplaced(condition.field.at, "'\(field.name)' is no single value") }
+                    guard field.type.isScalar else { return .misplaced(condition.field.at, "'\(field.name)' is not a single value") }
                 }
                 if !conditions.contains(where: { $0.field.value == unique }) { isMany = true }
                 type = element

@@ -74,7 +74,7 @@ package enum RunbookMarkdown {
             "waits until \(ConditionText.text(wait.until)), at most \(wait.timeout.map { "\($0)" } ?? "-")."
         case .assert(let condition, _): "\(ConditionText.text(condition)) must hold."
         case .confirm(let message, let type):
-            "asks: \(message?.source ?? "Go on?")" + (type.map { " `\($0.source)` must be typed." } ?? "")
+            "asks: \(message?.source ?? "Continue?")" + (type.map { " `\($0.source)` must be typed." } ?? "")
         case .manual(let manual):
             "by hand: \(manual.instructions.source)"
                 + (manual.remote.isEmpty ? "" : " With `--ssh`: \(manual.remote.map { text($0) }.joined(separator: ", ")).")

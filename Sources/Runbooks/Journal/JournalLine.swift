@@ -63,7 +63,7 @@ package struct Journal: Sendable, Hashable {
                 if isLast { break }
                 throw BastionError(
                     .corrupt, "line \(index + 1) of the journal is broken", detail: error.message,
-                    hint: "the run cannot be resumed; look at it with `pgbastion runbook status`")
+                    hint: "the run cannot be resumed; see `pgbastion runbook status`")
             }
         }
         return journal

@@ -18,7 +18,7 @@ struct CallGraph {
             let way = path.joined(separator: " -> ")
             findings.note(
                 .callCycle, at: call.runbook.at,
-                isCycle ? "runbooks call each other in a circle: \(way)" : "calls are more than \(CallGraph.deepest) deep: \(way)")
+                isCycle ? "runbooks call each other in a cycle: \(way)" : "calls are more than \(CallGraph.deepest) deep: \(way)")
         }
     }
 

@@ -48,7 +48,7 @@ package enum LintRule: String, Sendable, Hashable, CaseIterable {
         case .unit: "the unit does not fit the field"
         case .listWithoutQuantifier: "a list without a quantifier"
         case .unknownCheck: "unknown check"
-        case .callCycle: "runbooks call each other in a circle or too deep"
+        case .callCycle: "runbooks call each other in a cycle or too deep"
         case .skippedStep: "a reference to a step that may not have run"
         case .destructiveWithoutConfirm: "a destructive step without a typed confirm before it"
         case .pauseWithoutEnd: "a pause without `for`, or without a resume in `always`"

@@ -121,7 +121,7 @@ struct LintRules {
             if case .confirm(_, let type) = step.kind, type != nil { isConfirmed = true }
             guard !step.kind.isContainer, risk(step) == .destructive, !isConfirmed else { continue }
             findings.note(
-                .destructiveWithoutConfirm, at: step.id.at, "step '\(step.id.value)' is destructive and no typed confirm stands before it",
+                .destructiveWithoutConfirm, at: step.id.at, "step '\(step.id.value)' is destructive but has no typed confirm before it",
                 help: "put a step confirm: { type: ..., message: ... } before it")
         }
     }
@@ -139,7 +139,7 @@ struct LintRules {
                 return call.operation.value == "resume"
             }
             if !resumes {
-                findings.note(.pauseWithoutEnd, at: step.id.at, "step '\(step.id.value)' pauses and no `resume` stands in `always`")
+                findings.note(.pauseWithoutEnd, at: step.id.at, "step '\(step.id.value)' pauses and `always` has no `resume`")
             }
         }
     }
@@ -164,7 +164,7 @@ struct LintRules {
             guard let line, step.id != line.id, let undo = step.undo, undo.value != .nothing else { continue }
             findings.note(
                 .undoNeverRuns, at: undo.at,
-                "the undo of '\(step.id.value)' stands behind '\(line.id.value)', from where nothing is undone", help: nil)
+                "the undo of '\(step.id.value)' is unreachable because of the point of no return '\(line.id.value)'", help: nil)
         }
     }
 

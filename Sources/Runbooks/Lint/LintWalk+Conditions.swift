@@ -78,7 +78,7 @@ extension LintWalk {
             check(references: value.references)
             if case .text(let template) = value.content, let text = template.literal {
                 if VersionRange(text) == nil {
-                    findings.note(.operatorType, at: value.at, "'\(Excerpt.of(text))' is no version range", help: VersionRange.help)
+                    findings.note(.operatorType, at: value.at, "'\(Excerpt.of(text))' is not a range", help: VersionRange.help)
                 }
             } else if value.references.isEmpty {
                 findings.note(.operatorType, at: value.at, "`version` needs a version range", help: VersionRange.help)
@@ -132,7 +132,7 @@ extension LintWalk {
             } else if let text = template.literal {
                 checkText(text, template, type)
             } else if ![FieldType.any, .text].contains(type), !type.isText {
-                findings.note(.operatorType, at: value.at, "a text is no value of this field: \(type.description) is wanted")
+                findings.note(.operatorType, at: value.at, "this field needs \(type.description), not a text")
             }
         case .literal(.null):
             if op != nil { findings.note(.operatorType, at: value.at, "null cannot be compared with", help: "write exists: false") }

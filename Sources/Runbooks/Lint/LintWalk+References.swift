@@ -48,7 +48,7 @@ extension LintWalk {
     }
 
     private func step(_ id: String, _ reference: Reference) -> FieldType? {
-        guard areStepsKnown else { return unknown(reference, "stands before the steps") }
+        guard areStepsKnown else { return unknown(reference, "is used before the steps run") }
         guard let outputs = types.outputs[id] else {
             return unknown(
                 reference, "names an unknown step '\(Excerpt.of(id))'", help: Excerpt.help(for: id, among: types.outputs.keys.sorted()))
@@ -97,7 +97,7 @@ extension LintWalk {
                     ?? "known: \(known.joined(separator: ", "))")
         case .misplaced(let range, let message):
             // `nodes.name`: a list needs a selector or a quantifier.
-            let rule: LintRule = message.hasPrefix("a list stands") ? .listWithoutQuantifier : .unknownPath
+            let rule: LintRule = message.hasPrefix("a list precedes") ? .listWithoutQuantifier : .unknownPath
             findings.note(rule, at: range ?? path.at, "'\(Excerpt.of(path.source))': \(message)")
         }
         return nil

@@ -155,7 +155,7 @@ struct LintWalk {
         if entry.isSandboxOnly != isSandbox {
             findings.note(
                 .sandboxOutside, at: call.operation.at,
-                isSandbox ? "'\(name)' is no operation of the sandbox" : "'\(name)' is allowed only in `sandbox` and `setup`")
+                isSandbox ? "'\(name)' is not a sandbox operation" : "'\(name)' is allowed only in `sandbox` and `setup`")
         } else if MachineOperations.contains(name) != isRemote {
             findings.note(
                 .unknownOperation, at: call.operation.at,

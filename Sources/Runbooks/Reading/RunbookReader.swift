@@ -60,7 +60,7 @@ package struct RunbookReader {
         metadata.scope = reader.choice("scope", Runbook.Scope.self) ?? .cluster
         metadata.requires = reader.text("requires")
         if let range = metadata.requires, VersionRange(range.value) == nil {
-            findings.note(.wrongType, at: range.at, "`requires`: '\(Excerpt.of(range.value))' is no version range", help: VersionRange.help)
+            findings.note(.wrongType, at: range.at, "`requires`: '\(Excerpt.of(range.value))' is not a range", help: VersionRange.help)
             metadata.requires = nil
         }
         for capability in reader.texts("capabilities") {
@@ -134,7 +134,7 @@ package struct RunbookReader {
     private func checkNames(_ runbook: Runbook) {
         unique(runbook.parameters.map(\.name), "parameter")
         for variable in runbook.vars where !NameForm.isName(variable.name.value, separator: "_") {
-            findings.note(.badID, at: variable.name.at, "'\(Excerpt.of(variable.name.value))' is no name of a variable")
+            findings.note(.badID, at: variable.name.at, "'\(Excerpt.of(variable.name.value))' is not a valid variable name")
         }
         unique((runbook.preconditions + runbook.postconditions).map(\.id), "condition")
         unique((runbook.steps + runbook.always).flatMap { $0.withInner }.map(\.id), "step")

@@ -19,11 +19,11 @@ package enum RunbookShapes {
             FieldDefinition("lock", .template, default: "cluster", "cluster, none or node:NAME; a runbook of risk read: none"),
             FieldDefinition("timeout", .duration(.any), default: "1h", "of the whole run without always"),
             FieldDefinition(
-                "on_failure", .choice(FailurePolicy.allCases.map(\.rawValue)), default: "abort", "what a failed step leads to"),
+                "on_failure", .choice(FailurePolicy.allCases.map(\.rawValue)), default: "abort", "what to do when a step fails"),
             FieldDefinition("preconditions", .list(.object("condition_entry")), default: "[]", "must hold before the first step"),
             FieldDefinition("postconditions", .list(.object("condition_entry")), default: "[]", "must hold after the last step"),
             FieldDefinition("steps", .list(.object("step")), required: true, "what is done, in order"),
-            FieldDefinition("always", .list(.object("step")), default: "[]", "run steps that are run at the end in every case"),
+            FieldDefinition("always", .list(.object("step")), default: "[]", "run steps that are always executed at the end"),
         ])
 
     static let metadata = ObjectShape(
@@ -85,7 +85,7 @@ package enum RunbookShapes {
             FieldDefinition("wait", .object("wait"), "until something holds"),
             FieldDefinition("assert", .object("assert"), "something that must hold now"),
             FieldDefinition("confirm", .object("confirm"), "a question"),
-            FieldDefinition("manual", .object("manual"), "work of a person"),
+            FieldDefinition("manual", .object("manual"), "work for an operator"),
             FieldDefinition("for_each", .object("for_each"), "the steps in `steps` for several items"),
             FieldDefinition("steps", .list(.object("step")), "the steps of a for_each"),
             FieldDefinition("call", .object("call"), "another runbook"),
@@ -96,7 +96,7 @@ package enum RunbookShapes {
             FieldDefinition("expect", .condition, "checked on fresh state after the step"),
             FieldDefinition(
                 "undo", .either([.choice(["auto", "none"]), .object("undo")]), default: "auto, if the operation has a compensation",
-                "the way back"),
+                "how to undo the step"),
             FieldDefinition("on_failure", .choice(FailurePolicy.allCases.map(\.rawValue)), "instead of the runbook's"),
             FieldDefinition("point_of_no_return", .boolean, default: "false", "rollback stops here"),
             FieldDefinition("context", .template, "a context of the command line: the step addresses that cluster"),
@@ -105,7 +105,7 @@ package enum RunbookShapes {
     static let retry = ObjectShape(
         "retry", "Try again after some failures.",
         [
-            FieldDefinition("attempts", .integer(1...10), default: "1", "at most so many tries"),
+            FieldDefinition("attempts", .integer(1...10), default: "1", "maximum number of attempts"),
             FieldDefinition("delay", .duration(.any), default: "5s", "between two tries"),
             FieldDefinition("on", .list(.choice(RetryPolicy.Reason.allCases.map(\.rawValue))), "after these failures"),
         ])
@@ -123,8 +123,8 @@ package enum RunbookShapes {
             FieldDefinition("until", .condition, required: true, "what is waited for"),
             // Required: a missing one is RB032, not RB011.
             FieldDefinition("timeout", .duration(.any), "required; ends the wait as a failure with exit status 6"),
-            FieldDefinition("interval", .duration(.atLeast200ms), default: "2s", "between two looks"),
-            FieldDefinition("stable_for", .duration(.any), default: "0s", "true without interruption for so long"),
+            FieldDefinition("interval", .duration(.atLeast200ms), default: "2s", "polling interval"),
+            FieldDefinition("stable_for", .duration(.any), default: "0s", "true without interruption for this long"),
         ])
 
     static let assert = ObjectShape(
@@ -142,7 +142,7 @@ package enum RunbookShapes {
         ])
 
     static let manual = ObjectShape(
-        "manual", "Work of a person.",
+        "manual", "Work for an operator.",
         [
             FieldDefinition("instructions", .template, required: true, "what to do"),
             FieldDefinition("exec", .list(.template), "a command with its arguments, run with --allow-exec, never through a shell"),
@@ -150,7 +150,7 @@ package enum RunbookShapes {
             FieldDefinition("done_when", .condition, "what is waited for; absent: an acknowledgement"),
             FieldDefinition("timeout", .duration(.any), default: "30m", "for the work"),
             FieldDefinition("simulate", .list(.object("patch")), "what the work changes in the state document"),
-            FieldDefinition("sandbox", .list(.object("sandbox_call")), "what stands for the person in a sandbox"),
+            FieldDefinition("sandbox", .list(.object("sandbox_call")), "what replaces the operator in a sandbox"),
         ])
 
     static let patch = ObjectShape(
@@ -198,7 +198,7 @@ package enum RunbookShapes {
         "order", "One key of the order.",
         [
             FieldDefinition("by", .choice(ForEach.Order.Key.allCases.map(\.rawValue)), required: true, "what is compared"),
-            FieldDefinition("last", .boolean, default: "false", "the other way round: the largest, or the leader, last"),
+            FieldDefinition("last", .boolean, default: "false", "the other way round: the largest, or the Raft leader, last"),
         ])
 
     static let between = ObjectShape(
@@ -207,7 +207,7 @@ package enum RunbookShapes {
             FieldDefinition("check", .text, "a named check"),
             FieldDefinition("with", .map(.value), "its arguments"),
             FieldDefinition("that", .condition, "a condition"),
-            FieldDefinition("stable_for", .duration(.any), default: "0s", "without interruption for so long"),
+            FieldDefinition("stable_for", .duration(.any), default: "0s", "without interruption for this long"),
             FieldDefinition("timeout", .duration(.any), default: "5m", "as a wait"),
         ])
 

@@ -11,7 +11,7 @@ package enum StatePathParser {
         case .success(let path): return path
         case .failure(let problem):
             findings.note(
-                .unknownPath, at: problem.value.at, "'\(Excerpt.of(text))' is no path: \(problem.value.message)", help: problem.value.help)
+                .unknownPath, at: problem.value.at, "'\(Excerpt.of(text))' is invalid: \(problem.value.message)", help: problem.value.help)
             return nil
         }
     }

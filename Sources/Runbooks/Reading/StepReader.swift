@@ -160,7 +160,7 @@ struct StepReader {
 
     private func forEach(_ step: ObjectReader) -> RunbookStep.Kind? {
         guard !isInner else {
-            findings.note(.stepKind, at: step.keyRange("for_each"), "a for_each cannot stand in another one")
+            findings.note(.stepKind, at: step.keyRange("for_each"), "a for_each cannot be nested")
             return nil
         }
         let inner = StepReader(findings: findings, isInner: true)

@@ -81,7 +81,7 @@ package enum TemplateParser {
     }
 
     static func reference(_ text: String, at: TextRange) -> Result<Reference, Failure> {
-        guard !text.contains("${") else { return .failure(Failure(at, "references cannot stand in references")) }
+        guard !text.contains("${") else { return .failure(Failure(at, "references cannot be nested")) }
         var scanner = TextScanner(text)
         let name = scanner.word()
         var root: Reference.Root
@@ -102,14 +102,14 @@ package enum TemplateParser {
         guard !name.isEmpty else {
             return .failure(
                 Failure(
-                    at, "'${\(Excerpt.of(text))}' is no reference", "roots: params, vars, steps, state, run, and the variable of a for_each"
+                    at, "'${\(Excerpt.of(text))}' is not a reference", "roots: params, vars, steps, state, run, or a for_each variable"
                 ))
         }
         guard !scanner.isAtEnd else {
             return .success(Reference(root: root, path: nil, at: at, source: text))
         }
         guard scanner.take(".") else {
-            return .failure(Failure(at, "'${\(Excerpt.of(text))}' is no reference", "there are no functions and no arithmetic"))
+            return .failure(Failure(at, "'${\(Excerpt.of(text))}' is not a valid reference", "there are no functions and no arithmetic"))
         }
         // Two characters of `${` and what was read of the root.
         switch StatePathParser.parse(scanner.rest, at: at, indent: 2 + scanner.position, allowsReferences: false) {

@@ -83,7 +83,7 @@ package struct RunReport: Sendable {
         if !result.remaining.isEmpty {
             lines += ["", "What remains:", ""]
             lines += result.remaining.map {
-                "- `\($0.step)`: \(RunReport.plain($0.what))" + ($0.command.map { "; take it back with `\($0)`" } ?? "")
+                "- `\($0.step)`: \(RunReport.plain($0.what))" + ($0.command.map { "; cancel it with `\($0)`" } ?? "")
             }
         }
         return (lines + markdownResults).joined(separator: "\n") + "\n"

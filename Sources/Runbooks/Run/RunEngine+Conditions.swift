@@ -204,7 +204,7 @@ extension RunEngine {
         let (scope, _) = try await scope(frame, step)
         let wanted = type.map { scope.text(of: $0) }
         let question = RunQuestion.confirm(
-            step: frame.path(step), message: message.map { scope.text(of: $0) } ?? step.title?.source ?? "Go on?", type: wanted)
+            step: frame.path(step), message: message.map { scope.text(of: $0) } ?? step.title?.source ?? "Continue?", type: wanted)
         let reply = try await ask(question)
         let isGranted: Bool
         switch reply {

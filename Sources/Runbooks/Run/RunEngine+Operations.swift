@@ -76,8 +76,8 @@ extension RunEngine {
 
     private func unknown(_ step: RunbookStep, _ frame: RunFrame) -> StepFailure {
         var failure = StepFailure(
-            step: frame.path(step), item: frame.item, .timeout, "what became of the operation is not known",
-            hint: "look at the cluster, then resume with --retry-step or --skip-step, or abort")
+            step: frame.path(step), item: frame.item, .timeout, "the outcome of the operation is unknown",
+            hint: "check the cluster, then resume with --retry-step or --skip-step, or abort")
         failure.isUnknown = true
         return failure
     }
@@ -159,7 +159,7 @@ extension RunEngine {
         guard !judged.isPass else { return outcome }
         // It did something all the same: what it did is remembered, so that it can be undone.
         if let effect = effect(of: step, output: output, frame) { effects.append(effect) }
-        return .failed(failure(step, frame, .failed, "the step did not bring about what it should: \(judged.message)", judged), nil)
+        return .failed(failure(step, frame, .failed, "the step did not have the expected result: \(judged.message)", judged), nil)
     }
 }
 

@@ -82,7 +82,7 @@ extension RunEngine {
         guard judged.isPass else {
             var failure = StepFailure(
                 step: frame.path(step), item: frame.item, .preconditionFailed,
-                "what the step brought about no longer holds: \(judged.message)")
+                "the result of the step no longer holds: \(judged.message)")
             failure.condition = judged.message
             throw .held(failure)
         }

@@ -76,7 +76,7 @@ package final class SimulatedWorld: RunWorld {
             case .crash(after: false):
                 if faults[index].take() { throw .crash }
             case .error(let code) where code != .incomplete:
-                if error == nil, faults[index].take() { error = BastionError(code, "an invented fault: \(code.rawValue)") }
+                if error == nil, faults[index].take() { error = BastionError(code, "an injected fault: \(code.rawValue)") }
             default: break
             }
         }
@@ -144,7 +144,7 @@ package final class SimulatedWorld: RunWorld {
                     isMutating: request.isMutating && !output.saysAlreadySo))
             for index in faults.indices where faults[index].matches(request.step) {
                 if case .error(.incomplete) = faults[index].kind, faults[index].take() {
-                    return .failure(BastionError(.incomplete, "an invented fault: the operation did not finish everything"))
+                    return .failure(BastionError(.incomplete, "an injected fault: the operation completed only partially"))
                 }
             }
             return .success(output)

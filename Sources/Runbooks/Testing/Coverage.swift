@@ -147,7 +147,7 @@ package struct TestFileLint {
                     Excerpt.help(for: check.value, among: checks))
             }
             if let state = one.state, case .failure(let error) = loadState(state.value) {
-                note(.badFixture, state.at, "'\(Excerpt.of(state.value))' is no state document: \(error.message)", error.hint)
+                note(.badFixture, state.at, "'\(Excerpt.of(state.value))' is not a state document: \(error.message)", error.hint)
             }
         }
         return findings.sorted(by: RunbookDiagnostic.inOrder)

@@ -171,7 +171,7 @@ package enum TestShapes {
             FieldDefinition("params", .map(.value), default: "{}", "Parameters of the run."),
             FieldDefinition("answers", .map(.text), default: "{}", "By id of a confirm or manual step: what the operator types."),
             FieldDefinition("faults", .list(.object("fault")), default: "[]", "What goes wrong."),
-            FieldDefinition("resume", .boolean, default: "false", "After a crash, resume and go on."),
+            FieldDefinition("resume", .boolean, default: "false", "Resume after a crash."),
             FieldDefinition("expect", .object("expect"), "What must come of it."),
         ])
 

@@ -5,8 +5,8 @@ package enum SandboxOperations {
     static let all: [OperationEntry] = [
         one("stop", "stop the daemon"), one("start", "start the daemon"), one("kill", "kill the daemon with SIGKILL"),
         one("crash", "kill daemon, guard and PostgreSQL"), one("freeze", "stop the daemon without ending it"),
-        one("thaw", "go on after freeze"),
-        one("restart", "restart the daemon", [text("report_version")]), one("wipe", "remove the consensus data"),
+        one("thaw", "resume after a freeze"),
+        one("restart", "restart the daemon", [text("report_version")]), one("wipe", "remove the Raft state"),
         one("wipe-postgres", "remove the PostgreSQL data"), one("stop-postgres", "stop PostgreSQL"), one("add", "a fourth, empty node"),
         entry("load", "a writer that counts acknowledged commits", [text("on")]),
     ]

@@ -25,7 +25,7 @@ struct AlertsTestCommand: LocalCommand {
             JSONValue.record([("alert", .string(entry.alert)), ("examples", .number("\(entry.count)"))])
         }
         let examples = outcome.cases.reduce(0) { $0 + $1.count }
-        let text = outcome.passed ? "\(outcome.cases.count) alerts, \(examples) examples: all as they should be" : outcome.text
+        let text = outcome.passed ? "\(outcome.cases.count) alerts, \(examples) examples: all passed" : outcome.text
         return OperationResult(
             text: text,
             data: .record([("cases", .array(cases)), ("passed", .bool(outcome.passed))]),

@@ -13,7 +13,7 @@ struct ContextAddCommand: LocalCommand {
     func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
         let name = arguments.text("name") ?? ""
         guard ContextFile.isName(name) else {
-            throw BastionError(.usage, "\"\(name)\" is no name for a context: letters, digits, '.', '_' and '-'")
+            throw BastionError(.usage, "\"\(name)\" is not a valid context name: use letters, digits, '.', '_' and '-'")
         }
         // Kept for every directory that commands are typed in later.
         func path(_ name: String) -> String? { arguments.text(name).map { TypedPath.absolute($0, home: environment["HOME"]) } }
@@ -34,7 +34,7 @@ struct ContextAddCommand: LocalCommand {
                     .preconditionFailed, "context \"\(name)\" is there with other values",
                     hint: "remove it first with `pgbastion context remove \(name)`")
             }
-            return outcome("context \"\(name)\" is there already", entry)
+            return outcome("context \"\(name)\" already exists", entry)
         }
         var warnings: [String] = []
         if entry.authorityFile == nil, let kept {
@@ -43,12 +43,12 @@ struct ContextAddCommand: LocalCommand {
                 throw BastionError(
                     .unavailable, "no member showed a certificate to compare", detail: survey.unreachable.joined(separator: "\n"))
             }
-            warnings = survey.unreachable.map { "\($0); its certificate was not looked at" }
+            warnings = survey.unreachable.map { "\($0); its certificate was not checked" }
             if !survey.strangers.isEmpty, expected.isEmpty, !arguments.flag("yes"), !terminal.mayPrompt(arguments, environment) {
                 // Programs add contexts in this way, and say later whom they believe.
                 warnings.append(
-                    "this machine does not know who signed the members' certificates: commands will refuse them without --ca; "
-                        + "`context add --fingerprint` keeps the authority")
+                    "this machine does not trust the members' CA: commands will refuse them without --ca; "
+                        + "`context add --fingerprint` stores the CA")
             } else if !survey.strangers.isEmpty {
                 try compare(survey.strangers, expected, arguments, terminal)
                 try await ContextTrust.keep(survey.strangers, in: kept, for: endpoints)
@@ -82,9 +82,9 @@ struct ContextAddCommand: LocalCommand {
     private func compare(
         _ strangers: [ContextTrust.Stranger], _ expected: [String], _ arguments: ParsedArguments, _ terminal: Terminal
     ) throws(BastionError) {
-        let shown = strangers.map { "authority SHA-256 \($0.fingerprint)\n  shown by \($0.places.joined(separator: ", "))" }
+        let shown = strangers.map { "CA SHA-256 \($0.fingerprint)\n  shown by \($0.places.joined(separator: ", "))" }
             .joined(separator: "\n")
-        let advice = "`pgbastion doctor security` on a member tells the right one"
+        let advice = "`pgbastion doctor security` on a member shows the correct fingerprint"
         if !expected.isEmpty {
             guard strangers.allSatisfy({ expected.contains($0.fingerprint) }) else {
                 throw BastionError(
@@ -95,14 +95,14 @@ struct ContextAddCommand: LocalCommand {
         }
         guard !arguments.flag("yes") else {
             throw BastionError(
-                .usage, "the authority is not known on this machine, and nobody is asked: pass --fingerprint or --ca", detail: shown,
+                .usage, "the CA is not trusted, and prompting is not possible: pass --fingerprint or --ca", detail: shown,
                 hint: advice)
         }
-        terminal.note("This machine does not know who signed the certificate:\n\(shown)\n\(advice).")
-        terminal.writeError("Is it the same, and to be believed? [y/N] ")
+        terminal.note("This machine does not trust the certificate's CA:\n\(shown)\n\(advice).")
+        terminal.writeError("Does it match, and do you trust it? [y/N] ")
         let answer = (terminal.readLine() ?? "").lowercased()
         guard answer == "y" || answer == "yes" else {
-            throw BastionError(.notConfirmed, "the authority was not confirmed", detail: "No context was added.")
+            throw BastionError(.notConfirmed, "the CA was not confirmed", detail: "No context was added.")
         }
     }
 }

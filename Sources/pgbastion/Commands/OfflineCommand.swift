@@ -28,7 +28,7 @@ struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {
         return OfflineCommands(
             configurationPath: configurationPath(arguments),
             connect: { [surroundings] () throws(BastionError) in
-                guard let surroundings else { throw BastionError(.internal, "no way to a daemon was given") }
+                guard let surroundings else { throw BastionError(.internal, "no daemon address was given") }
                 return try surroundings.invoker(arguments)
             }, note: { if !isQuiet { terminal.note($0) } })
     }

@@ -79,7 +79,7 @@ private struct RunbookSession {
     }
 
     func runner(_ library: RunbookLibrary) throws(BastionError) -> RunbookRunner {
-        guard let surroundings else { throw BastionError(.internal, "no way to a daemon was given") }
+        guard let surroundings else { throw BastionError(.internal, "no daemon address was given") }
         let arguments = arguments
         var runner = RunbookRunner(
             configurationPath: configurationPath(arguments), environment: surroundings.environment, console: console(),

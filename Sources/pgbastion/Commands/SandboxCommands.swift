@@ -10,7 +10,7 @@ private func sandboxDirectory(_ arguments: ParsedArguments) -> String {
 private func sandboxPrograms(_ arguments: ParsedArguments) throws(BastionError) -> SandboxPrograms {
     let programs = SandboxPrograms(version: arguments.text("postgres").flatMap { Int($0) }, directory: arguments.text("bin_dir"))
     guard programs.version == nil || programs.directory == nil else {
-        throw BastionError(.usage, "--postgres and --bin-dir exclude each other")
+        throw BastionError(.usage, "--postgres and --bin-dir cannot be combined")
     }
     return programs
 }
@@ -67,7 +67,7 @@ struct SandboxStartCommand: LocalCommand {
                 if isStarted { return .printed(0) }
                 throw terminal.interrupted(
                     "the sandbox had not started yet; it is stopped",
-                    hint: "`pgbastion sandbox stop --dir \(sandbox.layout.directory)` removes it, `sandbox start` goes on")
+                    hint: "`pgbastion sandbox stop --dir \(sandbox.layout.directory)` removes it, `sandbox start` resumes it")
             }
         }
         return .printed(0)
@@ -95,7 +95,7 @@ struct SandboxStopCommand: LocalCommand {
         let sandbox = try SandboxEntry.open(sandboxDirectory(arguments), log: { terminal.note($0) })
         await sandbox.stop()
         let others = sandbox.removeOwnFiles()
-        let rest = others.isEmpty ? "" : "; what else is there stays: \(others.joined(separator: ", "))"
+        let rest = others.isEmpty ? "" : "; other files remain: \(others.joined(separator: ", "))"
         return OperationResult(text: "the sandbox in \(sandbox.layout.directory) is stopped and removed\(rest)")
     }
 }

@@ -16,7 +16,7 @@ struct SupportBundleCommand: ConnectedLocalCommand {
         options.tokenFile = arguments.text("token_file")
         let bundle = SupportBundle(configurationPath: configurationPath(arguments), options: options) {
             [surroundings] () throws(BastionError) in
-            guard let surroundings else { throw BastionError(.internal, "no way to a daemon was given") }
+            guard let surroundings else { throw BastionError(.internal, "no daemon address was given") }
             return try surroundings.invoker(arguments)
         }
         return try await bundle.make()

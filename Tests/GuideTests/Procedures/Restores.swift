@@ -17,7 +17,7 @@ extension GuideCluster {
         }
         try hold(try first.ask("/cluster", ".routing_table.primary") == "null", "the claim of the copy was routed to")
         let log = try first.succeed("journalctl -u pgbastion | grep raft.recovered | tail -1")
-        try hold(log.contains("its state goes on as cluster"), log)
+        try hold(log.contains("its state continues as cluster"), log)
     }
 
     /// What the log told the reader to do next.

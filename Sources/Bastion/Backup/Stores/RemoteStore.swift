@@ -50,7 +50,7 @@ struct RemoteStore: ArchiveStore {
         defer { staging.delete() }
         try await rclone.download([name] + companions(of: name), into: staging)
         do throws(BastionError) { return try StoredArchive(named: name, in: staging.repository) } catch {
-            throw error.code == .notFound ? BastionError(.notFound, "there is no archive \"\(address(of: name))\"") : error
+            throw error.code == .notFound ? BastionError(.notFound, "there is no backup file \"\(address(of: name))\"") : error
         }
     }
 
