@@ -217,7 +217,7 @@ let package = Package(
         .testTarget(
             name: "HTTPAPITests",
             dependencies: [
-                "HTTPAPI", "Operations", "OperationsKit", "ClusterModel", "Digests", "RaftCore",
+                "HTTPAPI", "Operations", "OperationsKit", "ClusterModel", "Digests", "RaftCore", nio("NIOCore"), nio("NIOEmbedded"),
                 .product(name: "Logging", package: "swift-log"),
             ],
             swiftSettings: quick),

@@ -13,30 +13,20 @@ import Testing
 @Suite struct ArchiveTransferTests {
     private static let head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nX-Archive-Name: main-x.tar.gz\r\n\r\n"
 
-    private func read(_ text: String, step: Int) -> (end: AnswerParser.Progress, body: String) {
+    private func read(_ text: String, step: Int) throws -> (end: ClientAnswer?, body: String) {
         let taken = Mutex<[UInt8]>([])
-        var parser = AnswerParser(maximum: 10_000) { bytes in
+        let (end, _) = try receive(response: Array(text.utf8), step: step) { bytes in
             taken.withLock { $0 += bytes }
             return true
         }
-        var end = AnswerParser.Progress.needsMore
-        let bytes = Array(text.utf8)
-        for start in stride(from: 0, to: bytes.count, by: step) {
-            end = parser.feed(bytes[start..<min(start + step, bytes.count)])
-            guard case .needsMore = end else { break }
-        }
-        if case .needsMore = end { end = parser.finish() }
         return (end, String(decoding: taken.withLock { $0 }, as: UTF8.self))
     }
 
     @Test(arguments: [1, 2, 5, 1000])
-    func `the body goes to the sink as it comes, and trailers follow`(step: Int) {
-        let (end, body) = read(
+    func `the body goes to the sink as it comes, and trailers follow`(step: Int) throws {
+        let (end, body) = try read(
             Self.head + "3\r\nabc\r\n4\r\ndefg\r\n0\r\nX-Content-SHA256: aa\r\nX-Content-Length: 7\r\n\r\n", step: step)
-        guard case .complete(let answer) = end else {
-            Issue.record("not complete: \(end)")
-            return
-        }
+        let answer = try #require(end)
         #expect(body == "abcdefg")
         #expect(answer.body.isEmpty)
         #expect(answer.trailer("x-content-sha256") == "aa")
@@ -44,20 +34,14 @@ import Testing
     }
 
     @Test(arguments: ["3\r\nabc\r\n", "3\r\nab", "3\r\nabc\r\n0\r\n", "3\r\nabc\r\n0\r\nX-Content-Length: 3\r\n"])
-    func `a cut stream is never complete`(rest: String) {
-        guard case .broken = read(Self.head + rest, step: 3).end else {
-            Issue.record("accepted: \(rest)")
-            return
-        }
+    func `a cut stream is never complete`(rest: String) throws {
+        #expect(try read(Self.head + rest, step: 3).end == nil)
     }
 
-    @Test func `an answer that is an error keeps its body`() {
+    @Test func `an answer that is an error keeps its body`() throws {
         let text = "HTTP/1.1 503 No\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n"
-        let (end, body) = read(text, step: 4)
-        guard case .complete(let answer) = end else {
-            Issue.record("not complete")
-            return
-        }
+        let (end, body) = try read(text, step: 4)
+        let answer = try #require(end)
         #expect(answer.status == 503 && String(decoding: answer.body, as: UTF8.self) == "abc" && body.isEmpty)
     }
 }

@@ -21,50 +21,34 @@ import Testing
         }
     }
 
-    private func parse(_ text: String, step: Int, close: Bool = true, maximum: Int = 10_000) -> AnswerParser.Progress {
-        var parser = AnswerParser(maximum: maximum)
-        let bytes = Array(text.utf8)
-        var last = AnswerParser.Progress.needsMore
-        for start in stride(from: 0, to: bytes.count, by: step) {
-            last = parser.feed(bytes[start..<min(start + step, bytes.count)])
-            if case .needsMore = last { continue }
-            return last
-        }
-        return close ? parser.finish() : last
-    }
-
-    private func body(_ progress: AnswerParser.Progress) -> String? {
-        guard case .complete(let answer) = progress else { return nil }
-        return String(decoding: answer.body, as: UTF8.self)
+    private func body(_ text: String, step: Int, needsClose: Bool) throws -> String? {
+        let (answer, wasClosed) = try receive(response: Array(text.utf8), step: step)
+        #expect(wasClosed == needsClose)
+        return answer.map { String(decoding: $0.body, as: UTF8.self) }
     }
 
     @Test(arguments: [1, 2, 7, 1000])
-    func `answers are read by length, by chunks and to the end, in any pieces`(step: Int) {
-        #expect(body(parse("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc", step: step, close: false)) == "abc")
-        #expect(
-            body(
-                parse(
-                    "HTTP/1.1 503 X\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2;x\r\nde\r\n0\r\n\r\n",
-                    step: step, close: false)) == "abcde")
-        #expect(body(parse("HTTP/1.0 200 OK\r\n\r\nabc", step: step)) == "abc")
+    func `answers are read by length, by chunks and to the end, in any pieces`(step: Int) throws {
+        #expect(try body("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc", step: step, needsClose: false) == "abc")
+        let chunked = "HTTP/1.1 503 X\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2;x\r\nde\r\n0\r\n\r\n"
+        #expect(try body(chunked, step: step, needsClose: false) == "abcde")
+        #expect(try body("HTTP/1.0 200 OK\r\n\r\nabc", step: step, needsClose: true) == "abc")
     }
 
-    @Test func `answers that are broken, too long or cut are told apart from complete ones`() {
+    @Test func `answers that are broken, too long or cut are told apart from complete ones`() throws {
         for bad in [
             "", "SSH-2.0\r\n\r\n", "HTTP/1.1 abc\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n",
             "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nabc", "HTTP/1.1 200 OK\r\nno colon\r\n\r\n",
             "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
             "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n7fffffffffffffff\r\n",
             "HTTP/1.1 200 OK\r\nContent-Length: 99999999\r\n\r\n",
+            "HTTP/1.1 200 OK\r\nContent-Length: 101\r\n\r\n" + String(repeating: "x", count: 101),
         ] {
-            guard case .broken = parse(bad, step: 5) else {
-                Issue.record("accepted: \(bad)")
-                continue
-            }
+            #expect(try receive(response: Array(bad.utf8), step: 5).answer == nil, "\(bad)")
         }
     }
 
-    @Test func `mutated answers never crash the parser`() {
+    @Test func `every mutated answer has an outcome`() {
         var generator = SeededGenerator(seed: 11)
         let seed = Array("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nX: y\r\n\r\n3\r\nabc\r\n0\r\n\r\n".utf8)
         for _ in 0..<3000 {
@@ -72,8 +56,7 @@ import Testing
             for _ in 0..<Int.random(in: 1...5, using: &generator) {
                 bytes[Int.random(in: 0..<bytes.count, using: &generator)] = UInt8.random(in: 0...255, using: &generator)
             }
-            var parser = AnswerParser(maximum: 100)
-            if case .needsMore = parser.feed(bytes) { _ = parser.finish() }
+            #expect(throws: Never.self) { try receive(response: bytes, step: bytes.count) }
         }
     }
 }

@@ -18,14 +18,6 @@ package struct ClientRequest: Sendable {
         self.headers = headers
         self.body = body
     }
-
-    /// HTTP/1.1; one request per connection.
-    func bytes(host: String) -> [UInt8] {
-        var head = "\(method) \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n"
-        for header in headers { head += "\(header.name): \(header.value)\r\n" }
-        if method != "GET" { head += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n" }
-        return Array((head + "\r\n").utf8) + body
-    }
 }
 
 /// A complete answer.

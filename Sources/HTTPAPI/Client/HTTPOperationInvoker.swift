@@ -79,23 +79,15 @@ package struct HTTPOperationInvoker: OperationInvoker {
         _ request: ClientRequest, _ endpoint: Endpoint, deadline: ContinuousClock.Instant
     ) async throws(ExchangeFailure) -> ClientAnswer {
         var request = request
-        let plain = PlainExchange(
-            deadline: deadline, connectTimeout: settings.connectTimeout, maximumAnswer: settings.maximumAnswer)
         switch endpoint {
         case .unixSocket:
             // The socket needs no token, so it gets none.
             if let user = settings.sudoUser.flatMap({ RequestID($0) }) {
                 request.headers.append((name: "X-Pgbastion-Sudo-User", value: user.rawValue))
             }
-            return try await plain.run(request, to: endpoint)
-        case .http:
-            try authorize(&request)
-            return try await plain.run(request, to: endpoint)
-        case .https:
-            try authorize(&request)
-            let tls = TLSExchange(deadline: deadline, settings: settings)
-            return try await tls.run(request, to: endpoint)
+        case .http, .https: try authorize(&request)
         }
+        return try await HTTPExchange(deadline: deadline, settings: settings).run(request, to: endpoint)
     }
 
     private func authorize(_ request: inout ClientRequest) throws(ExchangeFailure) {

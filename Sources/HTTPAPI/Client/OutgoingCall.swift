@@ -12,10 +12,7 @@ package enum OutgoingCall {
         settings.maximumAnswer = 1 << 20
         let deadline = ContinuousClock().now.advanced(by: limit)
         do throws(ExchangeFailure) {
-            if case .https = endpoint { return try await TLSExchange(deadline: deadline, settings: settings).run(request, to: endpoint) }
-            return try await PlainExchange(
-                deadline: deadline, connectTimeout: limit, maximumAnswer: settings.maximumAnswer
-            ).run(request, to: endpoint)
+            return try await HTTPExchange(deadline: deadline, settings: settings).run(request, to: endpoint)
         } catch {
             throw BastionError(.unavailable, error.reason)
         }

@@ -30,7 +30,7 @@ package enum ServerTrust {
         var settings = ClientSettings(endpoints: [endpoint], authorityFile: authorityFile, connectTimeout: limit, maximumAnswer: 1 << 20)
         settings.believesNobody = believesNobody
         do throws(ExchangeFailure) {
-            let exchange = TLSExchange(deadline: ContinuousClock().now.advanced(by: limit), settings: settings)
+            let exchange = HTTPExchange(deadline: ContinuousClock().now.advanced(by: limit), settings: settings)
             _ = try await exchange.run(ClientRequest(method: "GET", path: "/livez"), to: endpoint)
             return .believed
         } catch {
