@@ -12,7 +12,7 @@ metadata:
   scope: offline
   estimated: 5m
 parameters:
-  - { name: accept_unsupported, type: boolean, default: false, prompt: Go on even if keys of Patroni are unsupported }
+  - { name: accept_unsupported, type: boolean, default: false, prompt: Continue even if Patroni keys are unsupported }
 # A lock on the cluster would keep the replicas from joining.
 lock: "node:${state.local.node}"
 timeout: 24h

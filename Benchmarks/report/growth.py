@@ -30,7 +30,7 @@ def measure(context):
         cluster.stop()
     context.say("a log that grows")
     return {"method": METHOD, "plots": [
-        curve("nodes", "Time without writes after the loss of a node", "nodes", "seconds", {"pgbastion": losses}), *plots,
+        curve("nodes", "Write downtime after the loss of a node", "nodes", "seconds", {"pgbastion": losses}), *plots,
         commits(context), curve("status", "Time of pgbastion status", "nodes", "milliseconds", {"pgbastion": statuses})]}
 
 
@@ -54,7 +54,7 @@ def lag(context, cluster, without):
     for mebibytes in (16,) if context.is_quick else (64, 256):
         points.append((mebibytes, [lose(cluster, lambda: fall_behind(cluster, mebibytes)) for _ in range(context.rounds)]))
     return curve(
-        "lag", "Time without writes after the loss of a node, by lag", "MiB that replicas have yet to replay", "seconds", {"pgbastion": points})
+        "lag", "Write downtime after the loss of a node, by lag", "MiB that replicas have yet to replay", "seconds", {"pgbastion": points})
 
 
 def fall_behind(cluster, mebibytes):

@@ -66,7 +66,7 @@ package final class ArchiveReader {
         _ = try read(file) { (path, piece) throws(BastionError) in
             if path == wanted { bytes = (bytes ?? []) + Array(piece) }
         }
-        guard let bytes else { throw BastionError(.notFound, "the archive has no member \"\(wanted)\"") }
+        guard let bytes else { throw BastionError(.notFound, "the backup has no member \"\(wanted)\"") }
         return bytes
     }
 

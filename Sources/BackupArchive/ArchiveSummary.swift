@@ -25,7 +25,7 @@ package struct ArchiveSummary: Codable, Sendable {
             self = try JSONDecoder().decode(ArchiveSummary.self, from: Data(bytes))
             try manifest.validate()
         } catch {
-            throw BastionError(.integrity, "the summary file of the archive is missing or malformed")
+            throw BastionError(.integrity, "the summary file of the backup is missing or malformed")
         }
     }
 }

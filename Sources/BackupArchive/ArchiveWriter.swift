@@ -111,7 +111,7 @@ package enum ArchiveWriter {
         private func begin(_ piece: UnsafeRawBufferPointer) throws(BastionError) -> UnsafeRawBufferPointer {
             isFirst = false
             let header = GzipLayer.header
-            guard piece.count >= header.count else { throw BastionError(.io, "the first piece of an archive is too short") }
+            guard piece.count >= header.count else { throw BastionError(.io, "the first piece of a backup is too short") }
             var outcome = Result<Void, BastionError>.success(())
             header.withUnsafeBytes { bytes in outcome = Result { () throws(BastionError) in try sink(bytes) } }
             try outcome.get()

@@ -84,7 +84,7 @@ package struct BackupContents: Sendable {
                 try scanner.finish()
                 guard path == ArchiveMember.state else { continue }
                 guard Set(scanner.topLevelKeys) == ArchiveMember.stateKeys else {
-                    throw BastionError(.integrity, "the state has other top-level keys than an archive holds")
+                    throw BastionError(.integrity, "the state has other top-level keys than a backup holds")
                 }
             }
         }

@@ -26,7 +26,7 @@ extension BackupRepository {
         var notes = try preflight(now)
         passed(.preflight)
         guard !name.contains("/"), !name.hasPrefix("."), name.hasSuffix(BackupRepository.suffix) else {
-            throw BastionError(.integrity, "\"\(name)\" is not the name of an archive")
+            throw BastionError(.integrity, "\"\(name)\" is not the name of a backup")
         }
         let partial = try writePartial(name, write)
         let report: ArchiveVerifier.Report
@@ -52,7 +52,7 @@ extension BackupRepository {
         let partial = try writePartial(name) { (sink) throws(BastionError) in try file.readAll(sink) }
         defer { unlink(partial) }
         guard try ArchiveFile(path: partial).sha256() == summary.sha256 else {
-            throw BastionError(.integrity, "the archive read back from \"\(directory)\" differs from what was written")
+            throw BastionError(.integrity, "the backup read back from \"\(directory)\" differs from what was written")
         }
         // Before the archive, which cannot be listed without it.
         if access(path(name), F_OK) != 0 {
@@ -120,7 +120,7 @@ extension BackupRepository {
         let newest = entries.filter { $0.status == .good }.compactMap { $0.manifest?.createdAt }.max()
         try requireSpace(entries)
         guard let newest, now.seconds < newest.seconds - 300 else { return [] }
-        return ["the clock says \(now), before the newest archive of \(newest)"]
+        return ["the clock says \(now), before the newest backup of \(newest)"]
     }
 
     private func requireSpace(_ entries: [Entry]) throws(BastionError) {
@@ -142,13 +142,13 @@ extension BackupRepository {
                 _ = try RepositoryFile.move(partial, to: path(name + ".quarantine"))
                 throw BastionError(
                     .integrity, "nodes have different states at the same log index",
-                    detail: "other than the archive: \(manifest.state.disagree.joined(separator: ", "))",
-                    hint: "the archive is kept as \"\(name).quarantine\"")
+                    detail: "other than the backup: \(manifest.state.disagree.joined(separator: ", "))",
+                    hint: "the backup is kept as \"\(name).quarantine\"")
             }
             throw failure
         }
         guard let manifest = report.manifest, manifest.archiveName == name else {
-            throw BastionError(.integrity, "the archive is not the one that was announced", detail: "expected \"\(name)\"")
+            throw BastionError(.integrity, "the backup is not the one that was announced", detail: "expected \"\(name)\"")
         }
         report.findings.removeAll { $0 == "the checksum file is missing" }
         return (report, manifest)
@@ -168,7 +168,7 @@ extension BackupRepository {
     private func publish(_ partial: String, _ name: String, _ hash: String?) throws(BastionError) {
         if try !RepositoryFile.move(partial, to: path(name)) {
             guard try ArchiveFile(path: path(name)).sha256() == hash else {
-                throw BastionError(.integrity, "there is another archive named \"\(name)\"")
+                throw BastionError(.integrity, "there is another backup named \"\(name)\"")
             }
             try RepositoryFile.remove(partial)
         }

@@ -59,7 +59,7 @@ extension BackupRepository {
     /// The archive keeps its content for whoever looks into it, and is never listed as good again.
     package func quarantine(_ name: String) throws(BastionError) {
         guard try RepositoryFile.move(path(name), to: path(name + ".quarantine")) else {
-            throw BastionError(.io, "could not move \"\(name)\" aside", detail: "there is a quarantined archive of that name")
+            throw BastionError(.io, "could not move \"\(name)\" aside", detail: "there is a quarantined backup of that name")
         }
         try RepositoryFile.remove(path(name + ".sha256"))
         try RepositoryFile.sync(directory)

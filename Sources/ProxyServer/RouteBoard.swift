@@ -299,7 +299,7 @@ extension RouteBoard.State {
             case .refuse(let reason): return .refuse(.noPrimary(reason))
             }
         }
-        guard isOpen(primary.node) else { return .refuse(.noPrimary("server \"\(primary.node)\" is being taken out")) }
+        guard isOpen(primary.node) else { return .refuse(.noPrimary("server \"\(primary.node)\" is drained or fenced")) }
         guard !failed.contains(primary.node) else { return .primaryFailed }
         guard knowsRules(of: primary.node) else { return .hold }
         return .to(take(primary, port: port, asPrimary: true))
@@ -321,7 +321,7 @@ extension RouteBoard.State {
 
     func fate(_ target: RouteBoard.Target) -> RouteBoard.Fate {
         if let reason = table.cut[target.backend.node] {
-            return .goes(.fence, "server \"\(target.backend.node)\" is taken out: \(reason)")
+            return .goes(.fence, "server \"\(target.backend.node)\" is out of service: \(reason)")
         }
         guard target.asPrimary else {
             // Who came to read must not find itself on a server that takes writes.

@@ -70,7 +70,7 @@ import Testing
             table.cut = [ProxyFixture.name(2): "it is rewound"]
             fixture.proxy.apply(table)
             #expect(
-                try await client.end()["M"] == "terminating connection: server \"node2\" is taken out: it is rewound")
+                try await client.end()["M"] == "terminating connection: server \"node2\" is out of service: it is rewound")
             for _ in 0..<3 { #expect(try await ProxyClient.who(fixture.replicaPort) == "node3") }
         }
     }

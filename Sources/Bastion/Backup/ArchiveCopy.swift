@@ -45,7 +45,7 @@ extension StoredArchive {
                 checked = ArchiveCopy.Checked(file: plain, report: try verifier.verify(plain, sealed: sealed, level: .full))
             }
             if let actual = checked.report.manifest?.id, let listed = summary?.manifest.id, actual != listed {
-                throw BastionError(.integrity, "the archive is \(actual), but its summary file describes \(listed)")
+                throw BastionError(.integrity, "the backup is \(actual), but its summary file describes \(listed)")
             }
         } catch {
             guard error.code == .integrity else { throw error }

@@ -43,7 +43,7 @@ extension OfflineCommands {
         }
         // R16: every archive is named, also those of other clusters.
         for entry in entries where rows[entry.name] == nil {
-            let reason = entry.manifest == nil ? "R3: it cannot be read" : "R2: an archive of another cluster or series"
+            let reason = entry.manifest == nil ? "R3: it cannot be read" : "R2: a backup of another cluster or series"
             rows[entry.name] = .init(name: entry.name, id: entry.manifest?.id, decision: "ignore", reasons: [reason])
         }
         for name in rows.keys { rows[name]?.location = store.location }
@@ -58,7 +58,7 @@ extension OfflineCommands {
     /// R10, for every copy of the archive.
     func pin(_ input: BackupInput, _ keep: Bool, dryRun: Bool) async throws(BastionError) -> BackupKeepOutput {
         let found = try await lookup(input).find(input.archive?.words.first ?? "latest")
-        guard found.copies[0].store != nil else { throw BastionError(.usage, "an archive on standard input cannot be pinned") }
+        guard found.copies[0].store != nil else { throw BastionError(.usage, "a backup on standard input cannot be pinned") }
         let id = try await found.copies[0].fetch().manifest(identityFile: nil).id
         for copy in found.copies where !dryRun {
             try await copy.store?.setPin(keep ? .init(at: .now, by: Self.user, note: input.note ?? "") : nil, on: copy.name)

@@ -71,7 +71,7 @@ extension OfflineCommands {
         var result = try OperationResult(output)
         result.warnings += found.warnings
         if lookup.identityFile == nil, try AgeEncryption.isEncrypted(stored.file) {
-            result.warnings.append("the archive is encrypted: labels and redacted secrets are shown only with --identity")
+            result.warnings.append("the backup is encrypted: labels and redacted secrets are shown only with --identity")
         }
         return result
     }

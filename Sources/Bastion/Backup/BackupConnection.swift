@@ -19,7 +19,7 @@ struct BackupConnection: Sendable {
 
     func client() throws(BastionError) -> any ArchiveClient {
         guard let client = try connect() as? any ArchiveClient else {
-            throw BastionError(.unavailable, "this connection cannot carry an archive")
+            throw BastionError(.unavailable, "this connection cannot carry a backup")
         }
         return client
     }

@@ -37,7 +37,7 @@ struct BackupTargets: Sendable {
         }
         (main, copies) = (targets[0], Array(targets.dropFirst()))
         if usesStandardOutput, isatty(STDOUT_FILENO) == 1 {
-            throw BastionError(.usage, "cannot write an archive to a terminal", hint: "redirect standard output to a file or a pipe")
+            throw BastionError(.usage, "cannot write a backup to a terminal", hint: "redirect standard output to a file or a pipe")
         }
     }
 }

@@ -20,8 +20,8 @@ enum OfflineArchive {
         if left > 0 {
             warnings.append(
                 assumesCommitted
-                    ? "\(left) entries that are not known to be committed are in the archive"
-                    : "\(left) entries after index \(point.index) are not known to be committed and not in the archive")
+                    ? "\(left) entries that are not known to be committed are in the backup"
+                    : "\(left) entries after index \(point.index) are not known to be committed and not in the backup")
         }
         let source = ArchiveSource(
             state: point.state, index: point.index.rawValue, term: point.term.rawValue, configIndex: point.membershipIndex.rawValue,

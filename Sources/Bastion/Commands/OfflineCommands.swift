@@ -104,10 +104,10 @@ package struct OfflineCommands: Sendable {
             throw BastionError(.usage, "--method, --data-backup, --target, --address and --set need --bootstrap")
         }
         if input.undo == true {
-            guard input.archive == nil else { throw BastionError(.usage, "restore --undo takes no archive") }
+            guard input.archive == nil else { throw BastionError(.usage, "restore --undo takes no backup") }
             return undo
         }
-        guard let archive = input.archive else { throw BastionError(.usage, "restore needs an archive: try `pgbastion backup list`") }
+        guard let archive = input.archive else { throw BastionError(.usage, "restore needs a backup: try `pgbastion backup list`") }
         let recovery = recovery
         if let directory = input.to {
             let plan = OperationResult(text: "\(archive) is unpacked into \(directory)")

@@ -72,7 +72,7 @@ struct PatroniAPI: Sendable {
         }
         guard answer.status == 200 else { throw BastionError(.unavailable, failure, detail: "HTTP status \(answer.status)") }
         guard let value = JSONValue(parsing: String(decoding: answer.body, as: UTF8.self)), value.members != nil else {
-            throw BastionError(.unavailable, failure, detail: "the answer is no JSON object")
+            throw BastionError(.unavailable, failure, detail: "the answer is not a JSON object")
         }
         return value
     }

@@ -62,7 +62,7 @@ struct PatroniSource: Sendable {
     private mutating func readDynamic(isOffline: Bool) async throws(BastionError) {
         guard ["scope", "restapi", "bootstrap"].contains(where: { local[$0] != nil }) else {
             throw BastionError(
-                .invalidConfiguration, "\"\(path ?? "PATRONI_*")\" is no Patroni configuration",
+                .invalidConfiguration, "\"\(path ?? "PATRONI_*")\" is not a Patroni configuration",
                 detail: "It has none of the keys scope, restapi and bootstrap.")
         }
         if !isOffline {
@@ -83,7 +83,7 @@ struct PatroniSource: Sendable {
         guard let file = dataDirectory.map({ "\($0)/\(PatroniFiles.dynamicFileName)" }), access(file, R_OK) == 0 else { return }
         let bytes: [UInt8] = try PatroniConfiguration.read(file: file)
         guard let cached = JSONValue(parsing: String(decoding: bytes, as: UTF8.self)), cached.members != nil else {
-            throw BastionError(.invalidConfiguration, "\"\(file)\" is no JSON object", hint: "start Patroni, whose REST API has the same")
+            throw BastionError(.invalidConfiguration, "\"\(file)\" is not a JSON object", hint: "start Patroni, whose REST API has the same")
         }
         (dynamic, dynamicSource) = (cached, .cache)
     }

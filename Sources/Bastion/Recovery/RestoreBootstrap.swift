@@ -108,7 +108,7 @@ package struct RestoreBootstrap: Sendable {
         let members = source.state.memberNodes.map(\.name)
         guard members.contains(site.node) || input.asNewNode == true else {
             throw refusal(
-                .preconditionFailed, "node_unknown", "node \"\(site.node)\" is not a member in the archive",
+                .preconditionFailed, "node_unknown", "node \"\(site.node)\" is not a member in the backup",
                 detail: "members: \(members.map(\.rawValue).joined(separator: ", "))",
                 hint: "restore on one of them, or add --as-new-node")
         }

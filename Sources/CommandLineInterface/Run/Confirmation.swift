@@ -57,7 +57,7 @@ struct Confirmation: Sendable {
         guard mayPrompt else { throw cannotPrompt(remedy: "--yes") }
         guard let plan = try await rehearse() else { return false }
         terminal.note(Self.withoutVerdict(plan.summary))
-        terminal.writeError("Go on? [y/N] ")
+        terminal.writeError("Continue? [y/N] ")
         let answer = (terminal.readLine() ?? "").lowercased()
         guard answer == "y" || answer == "yes" else { throw notConfirmed("the question was not answered with y") }
         return true

@@ -57,7 +57,7 @@ package struct RoutingView: Sendable {
         } else if primary.phase != .serving {
             table.withoutPrimary = .refuse("no node is the primary now; a failover is in progress")
         } else if isCutOff, !(primary.node == me && holdsLease) {
-            table.withoutPrimary = .refuse("this node has no contact to a leader, so the primary is not known for certain")
+            table.withoutPrimary = .refuse("this node cannot reach the Raft leader, so the primary is not known for certain")
         } else if let node = state.nodes[primary.node] {
             table.primary = backend(node)
         }

@@ -67,12 +67,12 @@ enum BackupRoutes {
                 defaultText: "linearizable", choices: ["linearizable", "stale"]),
             ParameterDefinition(name: "series", kind: .text, help: "retention applies to each series separately", defaultText: "default"),
             ParameterDefinition(name: "label", kind: .textList, help: "KEY=VALUE", example: "change=1234"),
-            ParameterDefinition(name: "previous_id", kind: .text, help: "id of the archive before this one"),
-            ParameterDefinition(name: "previous_cluster_id", kind: .text, help: "cluster of that archive"),
+            ParameterDefinition(name: "previous_id", kind: .text, help: "id of the backup before this one"),
+            ParameterDefinition(name: "previous_cluster_id", kind: .text, help: "cluster of that backup"),
             ParameterDefinition(name: "no_config", kind: .flag, help: "leave the configuration file out"),
             ParameterDefinition(name: "no_runbooks", kind: .flag, help: "leave the site's runbooks out"),
             ParameterDefinition(name: "created_at", kind: .integer, help: "seconds since 1970 instead of now"),
-        ], answers: [.text("the archive, followed by the trailers X-Content-SHA256 and X-Content-Length", "application/gzip")])
+        ], answers: [.text("the backup, followed by the trailers X-Content-SHA256 and X-Content-Length", "application/gzip")])
     private static let recordAbout = RouteAbout(
         "what became of a backup, for the catalogue of the cluster", rows: ["P14"],
         bodySchema: SchemaReader.schema(of: BackupRecord.self), answers: [.json(200, "recorded", Recorded.self)])

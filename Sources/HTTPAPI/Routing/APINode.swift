@@ -30,7 +30,7 @@ package struct APINode: Sendable {
     package var isLive: @Sendable () async -> Bool
     /// Builds an archive of the cluster state.
     package var archive: @Sendable (ArchiveRequest, RequestMetadata) async throws(BastionError) -> BuiltArchive = {
-        _, _ throws(BastionError) in throw BastionError(.unavailable, "this node builds no archives")
+        _, _ throws(BastionError) in throw BastionError(.unavailable, "this node builds no backups")
     }
     /// `api.patroni_compatibility` at this moment.
     package var patroniCompatibility: @Sendable () -> Bool = { false }

@@ -102,7 +102,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
         review.ask(
             "upgrade.way_back", retainsNone || upgrade.retained != nil,
             or: retained.map { "\"\($0)\" is not a replica that may be promoted" } ?? "no replica can keep the old version",
-            "name one with `--keep NODE`, or go without a way back with `--keep-none`")
+            "name one with `--keep NODE`, or give up the rollback with `--keep-none`")
         let names: String = upgrade.replicas.map(\.rawValue).joined(separator: ", ")
         review.steps =
             [
@@ -214,7 +214,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
     private func mayBeRetained(node: NodeRecord) -> Bool { node.standing == .ready && !node.tags.nofailover && !node.drained }
 
     private func retentionSteps(of upgrade: PostgresUpgrade) -> [String] {
-        guard let retained = upgrade.retained else { return ["note: there is no way back after the promotion"] }
+        guard let retained = upgrade.retained else { return ["note: no rollback is possible after the promotion"] }
         let isUnprotected: Bool = upgrade.mode != nil && upgrade.replicas.isEmpty
         return ["keep \(retained) stopped with the old version until `pgbastion postgres upgrade-finalize`"]
             + (isUnprotected ? ["note: the primary has no replica until then"] : [])

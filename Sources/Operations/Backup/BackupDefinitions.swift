@@ -125,8 +125,8 @@ package enum BackupOperations {
     package static let diff = OperationDefinition(
         name: "backup.diff", summary: "show how the state differs between two backups",
         parameters: [
-            ParameterDefinition(name: "a", kind: .text, help: "older archive", isRequired: true, position: 0),
-            ParameterDefinition(name: "b", kind: .text, help: "newer archive", isRequired: true, position: 1), directory, identity,
+            ParameterDefinition(name: "a", kind: .text, help: "older backup", isRequired: true, position: 0),
+            ParameterDefinition(name: "b", kind: .text, help: "newer backup", isRequired: true, position: 1), directory, identity,
         ],
         scope: .offline, errorCodes: [.notFound, .integrity, .invalidData], examples: ["pgbastion backup diff @2026-02-15T02:00Z latest"])
 

@@ -52,7 +52,7 @@ package enum PostgresUpgradeFinalizeOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {}
 
     package static let definition: OperationDefinition = OperationDefinition(
-        name: "postgres.upgrade-finalize", summary: "give up the way back to the old major version of PostgreSQL",
+        name: "postgres.upgrade-finalize", summary: "make a major upgrade of PostgreSQL final; no rollback afterward",
         discussion: """
             The upgraded nodes delete their old data directories. The replica that kept the old version moves its data to quarantine \
             and is cloned, which goes on after this command has returned.

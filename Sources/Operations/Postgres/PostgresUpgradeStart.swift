@@ -34,7 +34,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
                 name: "mode", kind: .choice, help: "how pg_upgrade transfers files; clone needs a file system with reflinks",
                 defaultText: "link", choices: PostgresUpgrade.Mode.allCases.map(\.rawValue)),
             ParameterDefinition(name: "keep", kind: .nodeName, help: "the replica that keeps the old version", example: "node3"),
-            ParameterDefinition(name: "keep_none", kind: .flag, help: "upgrade every replica; there is no way back after the promotion"),
+            ParameterDefinition(name: "keep_none", kind: .flag, help: "upgrade every replica; no rollback is possible after the promotion"),
             ParameterDefinition(
                 name: "max_pause", kind: .duration, help: "roll back if writes would pause for longer", defaultText: "10m", example: "2m",
                 limits: ParameterLimits(shortest: .seconds(1), latest: .seconds(86_400))),

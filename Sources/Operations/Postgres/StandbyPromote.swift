@@ -17,7 +17,7 @@ package enum StandbyPromoteOperation: CatalogueOperation {
             """,
         parameters: [
             ParameterDefinition(
-                name: "max_lag", kind: .size, help: "promote although so much of the old cluster's WAL is missing",
+                name: "max_lag", kind: .size, help: "how much of the upstream cluster's WAL may be missing",
                 defaultText: "0", example: "16MiB")
         ],
         risk: .destructive, scope: .leader, checks: ["standby.ready*"], isIdempotent: false,

@@ -14,7 +14,7 @@ package enum ReplicationSlotsOperation: CatalogueOperation {
                     slot.node.rawValue, slot.name, slot.type, slot.active ? "yes" : "no",
                     slot.walBytes.map { SizeValue(bytes: $0).description } ?? "-", slot.walStatus ?? "-",
                     slot.managed ? "yes" : "no",
-                    slot.readyOn.map { $0.isEmpty ? "nobody" : $0.map(\.rawValue).joined(separator: ",") } ?? "-")
+                    slot.readyOn.map { $0.isEmpty ? "none" : $0.map(\.rawValue).joined(separator: ",") } ?? "-")
             }
             return table.text
         }

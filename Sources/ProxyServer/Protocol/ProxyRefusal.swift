@@ -32,7 +32,7 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
     static func roleChange(_ why: String) -> ProxyRefusal {
         ProxyRefusal(
             state: .adminShutdown, message: "terminating connection: \(why)",
-            hint: "Connect again; the proxy leads new sessions to the right server.")
+            hint: "Connect again; the proxy routes new sessions to the current server.")
     }
     static func draining(_ why: String) -> ProxyRefusal {
         ProxyRefusal(

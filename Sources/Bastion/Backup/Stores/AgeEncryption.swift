@@ -30,7 +30,7 @@ enum AgeEncryption {
     /// - Throws: `.preconditionFailed` without a matching identity; `.integrity` if the file is damaged.
     static func decrypt(_ file: ArchiveFile, identityFile: String?) async throws(BastionError) -> ArchiveFile {
         let hint = "name the file with the private key: --identity FILE, or backup.identity_file"
-        guard let identityFile else { throw BastionError(.preconditionFailed, "the archive is encrypted", hint: hint) }
+        guard let identityFile else { throw BastionError(.preconditionFailed, "the backup is encrypted", hint: hint) }
         try refusePrivateKeys(in: [identityFile])
         let staging = try StagingDirectory()
         defer { staging.delete() }
@@ -42,9 +42,9 @@ enum AgeEncryption {
         let reason = outcome.errorLines.first ?? ""
         let damage = ["payload chunk", "header MAC", "read header", "read nonce", "unexpected EOF", "trailing data"]
         guard damage.contains(where: { reason.contains($0) }) else {
-            throw BastionError(.preconditionFailed, "could not decrypt the archive with \"\(identityFile)\"", detail: reason, hint: hint)
+            throw BastionError(.preconditionFailed, "could not decrypt the backup with \"\(identityFile)\"", detail: reason, hint: hint)
         }
-        throw BastionError(.integrity, "the encrypted archive is damaged", detail: reason)
+        throw BastionError(.integrity, "the encrypted backup is damaged", detail: reason)
     }
 
     private static func refusePrivateKeys(in arguments: [String]) throws(BastionError) {

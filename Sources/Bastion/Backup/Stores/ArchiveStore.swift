@@ -65,7 +65,7 @@ struct ArchiveStores: Sendable {
             repository.newDirectoryOwner = configuration?.postgresql?.dataDirectory ?? configuration?.raft.dataDirectory
             return DirectoryStore(repository: repository, lockWait: lockWait ?? settings.lockWait)
         case .standardStream:
-            throw BastionError(.usage, "only `backup create` takes --dir -", hint: "to read standard input, give - as the archive")
+            throw BastionError(.usage, "only `backup create` takes --dir -", hint: "to read standard input, give - as the backup")
         }
     }
 

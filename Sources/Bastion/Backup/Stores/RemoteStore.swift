@@ -60,7 +60,7 @@ struct RemoteStore: ArchiveStore {
         try await rclone.upload([name, name + ArchiveName.summarySuffix], from: staged.directory)
         let copy = try await fetch(name)
         guard try copy.file.sha256() == staged.summary.sha256, copy.summary?.sha256 == staged.summary.sha256 else {
-            throw BastionError(.integrity, "the archive read back from \"\(location)\" differs from what was uploaded")
+            throw BastionError(.integrity, "the backup read back from \"\(location)\" differs from what was uploaded")
         }
         try await rclone.upload([name + ArchiveName.checksumSuffix], from: staged.directory)
         return staged.created

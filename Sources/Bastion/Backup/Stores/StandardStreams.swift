@@ -13,7 +13,7 @@ enum StandardStreams {
 
     static func readArchive() throws(BastionError) -> ArchiveFile {
         if let file = input.withLock({ $0 }) { return file }
-        guard isatty(STDIN_FILENO) == 0 else { throw BastionError(.usage, "cannot read an archive from a terminal") }
+        guard isatty(STDIN_FILENO) == 0 else { throw BastionError(.usage, "cannot read a backup from a terminal") }
         let staging = try StagingDirectory()
         defer { staging.delete() }
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
@@ -24,7 +24,7 @@ enum StandardStreams {
                 if count < 0, errno == EINTR { continue }
                 guard count > 0 else { throw BastionError(.io, "could not read standard input", detail: String(cString: strerror(errno))) }
                 total += count
-                guard total <= maximumInputBytes else { throw BastionError(.invalidData, "standard input is too large for an archive") }
+                guard total <= maximumInputBytes else { throw BastionError(.invalidData, "standard input is too large for a backup") }
                 try sink(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
             }
         }
@@ -41,6 +41,6 @@ enum StandardStreams {
     }
 
     private static func writeFailure() -> BastionError {
-        BastionError(.io, "could not write the archive to standard output", detail: String(cString: strerror(errno)))
+        BastionError(.io, "could not write the backup to standard output", detail: String(cString: strerror(errno)))
     }
 }
