@@ -1,14 +1,12 @@
 """What a node costs that does nothing, and how long the client programs take."""
 
-import os
-import subprocess
 import time
 
 from autofailover import AutoFailover
 from figures import row
 from patroni import Patroni
 from pgbastion import Pgbastion
-from processes import Failure, processor_seconds, proportional_memory, together
+from processes import processor_seconds, proportional_memory, run, together
 
 TITLE = "Footprint"
 SECONDS = 1200
@@ -78,11 +76,8 @@ def client(products, context, rounds):
         for name, pair in commands.items():
             for which, command in enumerate(pair):
                 began = time.perf_counter()
-                status = subprocess.run(
-                    command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=30, cwd="/",
-                    env={**os.environ, **autofailover.environment}).returncode
-                if status != 0:
-                    raise Failure(f"exit status {status}: {' '.join(map(str, command))}")
+                # Without a pipe, Python polls for the exit at doubling intervals, which rounds the time up to 16, 32 or 64 ms.
+                run(*command, within=30, environment=autofailover.environment)
                 if number:
                     took[which][name].append((time.perf_counter() - began) * 1000)
     return took
