@@ -26,6 +26,19 @@ extension ScenarioTests {
             }
         }
 
+        @Test(arguments: ["adding node2", "Ctrl-C stops"]) func `stop ends a start in the foreground`(after line: String) throws {
+            try inFolder("foreground") { folder in
+                let sandbox = "'\(ProgramUnderTest.copy)' sandbox"
+                let script = """
+                    cd '\(folder)'; \(sandbox) start --nodes 2 --dir box >log 2>&1 & start=$!
+                    timeout 100 sh -c "until grep -qs '\(line)' log; do sleep 0.1; done"
+                    \(sandbox) stop --dir box; wait $start; cat log
+                    """
+                let result = Shell.run(script, limit: .seconds(180))
+                try hold(result.output.contains("was removed by `pgbastion sandbox stop`"), "\(result)")
+            }
+        }
+
         @Test func `while the cluster is paused a start does not wait for a server that nobody starts`() throws {
             try inFolder("paused") { folder in
                 let start = "'\(ProgramUnderTest.copy)' sandbox start --nodes 2 --dir '\(folder)/box' --detach"

@@ -98,7 +98,7 @@ struct BackupRun {
 
     /// `--if-leader`, `--once-per`: why there is nothing to do here.
     func reasonToSkip() async throws(BastionError) -> String? {
-        if input.ifLeader == true, isOnline, let leader = try await connection.otherLeader() { return "\(leader) leads" }
+        if input.ifLeader == true, isOnline, let leader = try await connection.otherLeader() { return "\(leader) is the Raft leader" }
         guard let seconds = input.oncePer?.duration.components.seconds else { return nil }
         let claim = BackupClaim(
             series: series, window: wallClockMilliseconds() / 1_000 / seconds, windowSeconds: seconds, by: configuration.node.name)

@@ -56,7 +56,7 @@ package enum SandboxEntry {
     private static func checkPlace(_ directory: String) throws(BastionError) {
         var status = stat()
         guard stat(directory, &status) == 0 else { return }
-        guard status.st_mode & S_IFMT == S_IFDIR else { throw BastionError(.preconditionFailed, "\"\(directory)\" is no directory") }
+        guard status.st_mode & S_IFMT == S_IFDIR else { throw BastionError(.preconditionFailed, "\"\(directory)\" is not a directory") }
         let entries = TextFiles.entries(directory)
         let isLeftover = entries == ["bin"] && TextFiles.entries(directory + "/bin").allSatisfy { $0 == "pgbastion" }
         guard entries.isEmpty || isLeftover || access(SandboxLayout.file(directory), F_OK) == 0 else {

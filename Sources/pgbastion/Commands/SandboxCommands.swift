@@ -45,8 +45,8 @@ struct SandboxStartCommand: LocalCommand {
                 continuation.yield(.failed(error))
             }
         }
-        var watching: Task<Void, Never>?
-        defer { watching?.cancel() }
+        let watching = Task { if await sandbox.waitUntilRemoved() { continuation.yield(.removed) } }
+        defer { watching.cancel() }
         var isStarted = false
         for await event in events {
             switch event {
@@ -55,8 +55,9 @@ struct SandboxStartCommand: LocalCommand {
                 terminal.say(sandbox.guide)
                 if arguments.flag("detach") { return .printed(0) }
                 terminal.note("Ctrl-C stops the sandbox; its directory stays, and `sandbox start` resumes it.")
-                watching = Task { if await sandbox.waitUntilRemoved() { continuation.yield(.removed) } }
             case .removed:
+                starting.cancel()
+                guard isStarted else { throw BastionError(.failed, "the sandbox was removed by `pgbastion sandbox stop` while it started") }
                 terminal.note("the sandbox was removed by `pgbastion sandbox stop`")
                 return .printed(0)
             case .failed(let error): throw error
