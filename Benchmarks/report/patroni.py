@@ -1,5 +1,6 @@
 """Patroni with etcd and HAProxy, as its documentation joins them: one of each on every node."""
 
+import base64
 import json
 import urllib.error
 import urllib.request
@@ -160,6 +161,15 @@ class SynchronousPatroni(Patroni):
 
     def is_whole(self):
         return super().is_whole() and self.candidate(self.primary()) is not None
+
+    def wait_whole(self, within=150):
+        """After the loss of an etcd member, Patroni 3.0 can keep a stale copy of its `sync` key, and then never records a synchronous
+        standby again. Deleting the key repairs that, between two measurements."""
+        try:
+            super().wait_whole(45)
+        except Failure:
+            self.etcd.ask(0, "/v3/kv/deleterange", {"key": base64.b64encode(b"/service/bench/sync").decode()})
+            super().wait_whole(within)
 
     def entrances(self, away):
         return {self.name: super().entrances(away)["Patroni, HAProxy"]}
