@@ -152,10 +152,13 @@ struct RollBack {
         // A pause that ends by itself would allow a failover later.
         if state.text(at: "paused.until") != nil { try await site.ask(operation: "resume") }
         try await site.ask(operation: "pause", input: ["reason": .string(Self.pauseReason)])
-        let paused: JSONValue = try await site.ask(operation: "state.export")
-        guard paused.text(at: "primary.name") == site.name, paused.member(at: "operations.active")?.elements?.isEmpty == true,
-            !site.isStandby
-        else {
+        // A running operation may change the primary. Right after a take-over, the adoption itself is still running.
+        var paused: JSONValue = state
+        try await Polling.wait(for: "the running operation to end") { () async throws(BastionError) in
+            paused = try await site.ask(operation: "state.export")
+            return paused.member(at: "operations.active")?.elements?.isEmpty == true
+        }
+        guard paused.text(at: "primary.name") == site.name, !site.isStandby else {
             throw BastionError(.preconditionFailed, "the primary is changing", hint: "repeat this step when `pgbastion status` shows one")
         }
     }
