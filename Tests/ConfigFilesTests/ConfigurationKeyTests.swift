@@ -116,7 +116,7 @@ import Testing
 
     @Test func `an address at which nobody reaches the node is warned of`() throws {
         let text = GuideExamples.minimal.replacing("address: 10.0.1.1", with: "address: 0.0.0.0") + "api: {auth_token: x}\n"
-        #expect(try loaded(text).warnings.map(\.description).contains { $0.contains("node.address 0.0.0.0 is no address") })
+        #expect(try loaded(text).warnings.map(\.description).contains { $0.contains("node.address 0.0.0.0 is not reachable") })
     }
 
     @Test func `K11 without a token on loopback there is a warning`() throws {
