@@ -46,7 +46,8 @@ enum PatroniConfiguration {
         do throws(ConfigurationErrors) { document = try YAMLDocument.parseForeign(bytes, file: file) } catch { throw error.bastionError }
         let root: YAMLNode = document.root
         guard root.entries != nil || root.isNull else {
-            throw BastionError(.invalidConfiguration, "\"\(file)\" is not a Patroni configuration", detail: "It holds \(root.kind), not keys.")
+            throw BastionError(
+                .invalidConfiguration, "\"\(file)\" is not a Patroni configuration", detail: "It holds \(root.kind), not keys.")
         }
         let templates: Set<String> = document.anchorSections.subtracting(sections)
         return .object((value(of: root).members ?? []).filter { !templates.contains($0.name) })

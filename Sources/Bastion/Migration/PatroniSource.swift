@@ -83,7 +83,8 @@ struct PatroniSource: Sendable {
         guard let file = dataDirectory.map({ "\($0)/\(PatroniFiles.dynamicFileName)" }), access(file, R_OK) == 0 else { return }
         let bytes: [UInt8] = try PatroniConfiguration.read(file: file)
         guard let cached = JSONValue(parsing: String(decoding: bytes, as: UTF8.self)), cached.members != nil else {
-            throw BastionError(.invalidConfiguration, "\"\(file)\" is not a JSON object", hint: "start Patroni, whose REST API has the same")
+            throw BastionError(
+                .invalidConfiguration, "\"\(file)\" is not a JSON object", hint: "start Patroni, whose REST API has the same")
         }
         (dynamic, dynamicSource) = (cached, .cache)
     }
