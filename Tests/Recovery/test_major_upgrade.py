@@ -88,7 +88,9 @@ def install(node, version):
     source, target = servers.programs(version).resolve().parent, f"/usr/lib/postgresql/{version}"
     if not node.path(target).exists():
         run("cp", "--archive", source, node.path(target))
-        node.run(f"mkdir -p {source.parent} && ln -s {target} {source}", log=False)
+        # Made at each boot, because that place may be below /tmp.
+        rule = f"/etc/tmpfiles.d/postgresql-{version}.conf"
+        node.run(f"cat >{rule} && systemd-tmpfiles --create {rule}", stdin=f'L "{source}" - - - - {target}\n', log=False)
 
 
 def prepared_site(lab):
