@@ -34,7 +34,7 @@ import Testing
         #expect(inForce() == (overrides ? held : "a"))
         // As ALTER SYSTEM does.
         if overrides, isRewritten { try DurableFiles.write("work_mem = '9MB'\n\(Self.names) = '\(held)'\n", to: auto, lasting: false) }
-        try files.stopOverridingPatroni()
+        try files.deleteOverride()
         #expect(try files.holdsStandbyNames && inForce() == "a")
         try files.releaseStandbyNames()
         #expect(try DurableFiles.read(auto) == "work_mem = '9MB'\n")

@@ -71,6 +71,8 @@ struct RollBack {
         if try files.holdsStandbyNames || off.isPending {
             if off.original.isSynchronousMode { try await renewSynchronousStandbys(off: off, source: source, configFile: configFile) }
             try await site.asServiceUser { () throws(BastionError) in try files.releaseStandbyNames() }
+            // Patroni has not replaced the held names, so they are in force until it reloads the server.
+            if !off.original.isSynchronousMode, let patroni = source.process { kill(patroni.pid, SIGHUP) }
         }
         guard !keepsPause else { return "Patroni manages the cluster, and stays paused" }
         try await PatroniAPI(local: source.local).set(paused: false)
@@ -84,7 +86,7 @@ struct RollBack {
         let hint: String = "let this node change Patroni's configuration (restapi.allowlist), then repeat this step"
         try await api.patch(change: off.applyingPatch, hint: hint)
         try await waitForStandbys(areChosen: false, configFile: configFile)
-        try await site.asServiceUser { () throws(BastionError) in try site.files(configFile: configFile).stopOverridingPatroni() }
+        try await site.asServiceUser { () throws(BastionError) in try site.files(configFile: configFile).deleteOverride() }
         try await api.patch(change: off.restoringPatch, hint: hint)
         try await waitForStandbys(areChosen: true, configFile: configFile)
     }

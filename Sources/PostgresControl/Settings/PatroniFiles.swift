@@ -117,23 +117,20 @@ package struct PatroniFiles: Sendable {
         get throws(BastionError) { try DurableFiles.read(baseFile)?.contains(Self.holdMark) ?? false }
     }
 
-    /// The held names then count only while Patroni names none.
-    package func stopOverridingPatroni() throws(BastionError) {
-        try deleteOverride()
-        reload()
-    }
-
-    /// `ALTER SYSTEM` rewrites its file without comments, so the line is also recognized by its copy in the base file.
-    private func deleteOverride() throws(BastionError) {
+    /// After Patroni's next reload, the held names count only while it names none.
+    package func deleteOverride() throws(BastionError) {
+        // `ALTER SYSTEM` rewrites its file without comments, so the line is also recognized by its copy in the base file.
         let base: [Substring] = (try DurableFiles.read(baseFile) ?? "").split(separator: "\n")
         try deleteLines(in: autoFile) { $0.hasSuffix(Self.holdMark) || base.contains("\($0) \(Self.holdMark)") }
     }
 
-    /// Leaves `synchronous_standby_names` to Patroni.
+    /// Leaves `synchronous_standby_names` to Patroni, from its next reload on.
+    ///
+    /// - Safety: Patroni rewrites `postgresql.conf` in place after each change of its dynamic configuration. A reload from here could
+    ///   read an empty file, and so reset every setting.
     package func releaseStandbyNames() throws(BastionError) {
         try deleteOverride()
         try deleteLines(in: baseFile) { $0.hasSuffix(Self.holdMark) }
-        reload()
     }
 
     /// The daemon resets settings of `ALTER SYSTEM` that would override its own.
