@@ -160,9 +160,9 @@ test-program: lab-package
 	@SWIFT="$(SWIFT)" Tests/run.sh "the lint script rejects bad files" Tests/Lint/test_lint.py
 	@Tests/run.sh "stored and wire formats match the version" Tests/Formats/formats.py
 	@Tests/run.sh "the mutation patches apply" Tests/Mutations/mutations.py --check
-	@Tests/run.sh "a cluster's story with PostgreSQL 15 and $(lastword $(VERSIONS))" \
+	@Tests/run.sh "a cluster's lifecycle with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
-	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "readers of changes with PostgreSQL 15 and $(lastword $(VERSIONS))" \
+	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "logical replication consumers with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/consumers.py $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@Tests/run.sh "a major upgrade from PostgreSQL 15 to $(lastword $(VERSIONS))" \
 		Tests/Postgres/major_upgrade.py --short --parts upgrade $(PROGRAM) 15:$(lastword $(VERSIONS))
@@ -252,7 +252,7 @@ endif
 test-slots: export SWITCHOVERS := $(SWITCHOVERS)
 test-slots: export KILLS := $(KILLS)
 test-slots: setup program
-	@Tests/run.sh "readers of changes: $(SWITCHOVERS) switchovers, $(KILLS) lost machines" \
+	@Tests/run.sh "logical replication consumers: $(SWITCHOVERS) switchovers, $(KILLS) lost machines" \
 		Tests/Postgres/consumers.py $(PROGRAM) $(if $(filter file,$(origin VERSIONS)),15 $(lastword $(VERSIONS)),$(VERSIONS))
 
 test-clients: setup program
