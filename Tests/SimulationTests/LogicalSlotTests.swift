@@ -25,7 +25,7 @@ import Testing
         let plan = try #require(rehearsal.plan)
         #expect(
             plan.steps.contains { $0.hasPrefix("bring logical slot cdc to") }
-                && plan.steps.last == "the consumer of logical slot cdc goes on")
+                && plan.steps.last == "the consumer of logical slot cdc continues")
         sim.operators?.ask(request)
         let moved = sim.run(atMost: seconds(60)) { sim.primary.map { $0.name != old.name && $0.postgres.isWritable } ?? false }
         #expect(moved, "\(sim.story.last(40).joined(separator: "\n"))")
