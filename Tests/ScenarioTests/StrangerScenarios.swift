@@ -39,7 +39,7 @@ extension ScenarioTests.ThreeNodes {
             let sandbox = try await closedCluster()
             let node = sandbox.layout.nodes[0]
             let events = ClientProgram.run("audit list --all -n 1000 -o json", on: node, of: sandbox)
-            #expect(events.output.contains("which is now required"), "\(events)")
+            #expect(events.output.contains("nobody is let in without it"), "\(events)")
             let doctor = ClientProgram.run("doctor security -o json", on: node, of: sandbox)
             #expect(doctor.output.contains("2 members proved the secret"), "\(doctor)")
         }
