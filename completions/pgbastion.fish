@@ -95,7 +95,7 @@ function __pgbastion_words
         case 'standby'
             printf '%s\n' 'promote	promote a standby cluster and make it writable' 'demote	stop the primary and make this cluster a standby of another one'
         case 'pgconfig'
-            printf '%s\n' 'get	show the settings of PostgreSQL that the cluster manages' 'set	change settings of PostgreSQL on every node' 'unset	stop managing settings of PostgreSQL' 'diff	compare the managed settings with every running server' 'pending-restart	list settings that wait for a restart of a server'
+            printf '%s\n' 'get	show the settings of PostgreSQL that the cluster manages' 'set	change settings of PostgreSQL on every node' 'unset	stop managing settings of PostgreSQL' 'diff	compare the managed settings with every running server' 'pending-restart	list settings with a pending restart'
         case 'state'
             printf '%s\n' 'export	print the state document that conditions of runbooks see' 'diff	compare two state documents' 'schema	print the JSON Schema of state documents'
         case 'audit'

@@ -93,14 +93,14 @@ package struct ArchiveVerifier: Sendable {
         guard manifest.files.first?.sha256 == manifest.state.sha256 else { throw wrong("the digest of the state is wrong") }
         guard Set(pass.stateKeys) == ArchiveMember.stateKeys else { throw wrong("its state has other top-level keys") }
         guard manifest.state.disagree.isEmpty else {
-            throw wrong("nodes hold another state: \(manifest.state.disagree.joined(separator: ", "))")
+            throw wrong("nodes have a different state: \(manifest.state.disagree.joined(separator: ", "))")
         }
     }
 
     private func reloadState(_ pass: Pass, _ report: inout Report) throws(BastionError) {
         guard let reload else {
             report.outcome = .inconclusive
-            report.findings.append("the state was not loaded again: no state machine is at hand")
+            report.findings.append("the state was not reloaded: no state machine is available")
             return
         }
         guard let state = pass.state else {

@@ -91,7 +91,7 @@ package enum PostgresParameterRules {
         }
         guard commandLine.contains(name) else { return nil }
         if name == walLevel {
-            if value == "minimal" { return "with `minimal` no replica can follow and no copy be made; use `replica` or `logical`" }
+            if value == "minimal" { return "with `minimal` replication and base backups are impossible; use `replica` or `logical`" }
             return levels.contains(value) ? nil : "the value must be `replica` or `logical`"
         }
         guard let number = Int(value), number >= 0 else { return "the value must be a whole number" }

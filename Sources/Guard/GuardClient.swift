@@ -182,7 +182,7 @@ package final class GuardClient: Sendable {
         let hello = GuardHello(
             version: GuardWire.version, clusterID: arguments.clusterID, instant: SystemClock.now(), watchdog: arguments.watchdog)
         guard socket.send(DaemonMessage.hello(hello)), case .packet(let bytes) = socket.receive() else {
-            throw BastionError(.unavailable, "the guard did not answer the hello")
+            throw BastionError(.unavailable, "the guard did not answer the handshake")
         }
         let received = SystemClock.now()
         socket.setReceiveTimeout(seconds: 0)
@@ -197,7 +197,7 @@ package final class GuardClient: Sendable {
         case .rejected(let reason):
             throw BastionError(.preconditionFailed, "the guard refused this daemon", detail: reason)
         case .report, nil:
-            throw BastionError(.internal, "the guard's answer to the hello cannot be read")
+            throw BastionError(.internal, "the guard's handshake response cannot be read")
         }
     }
 

@@ -52,7 +52,7 @@ final class GuardLoop {
         signals = arguments.inProcess ? -1 : pgb_signalfd_create([SIGTERM, SIGCHLD], 2)
         let made = [epoll, timer, idleTimer, inotify, watchdog.answered, watchdog.ordered, shutdown.timer]
         guard made.allSatisfy({ $0 >= 0 }), arguments.inProcess || signals >= 0 else {
-            throw GuardFiles.failure("could not make the guard's descriptors")
+            throw GuardFiles.failure("could not create the guard's file descriptors")
         }
         listener = pgb_seqpacket_listen(arguments.socketPath)
         guard listener >= 0 else { throw GuardFiles.failure("could not listen on \"\(arguments.socketPath)\"") }
@@ -291,7 +291,7 @@ final class GuardLoop {
     private func refusalOfHello(_ bytes: [UInt8]) -> String? {
         let now = SystemClock.now()
         guard let message = decode(bytes), case .hello(let hello) = message else {
-            return "the first message is no hello"
+            return "the first message is not a handshake"
         }
         guard hello.version == GuardWire.version else {
             return "the guard speaks version \(GuardWire.version), the daemon \(hello.version)"

@@ -30,7 +30,7 @@ extension StillMessage {
         switch (bytes.first, bytes.count) {
         case (1, 17): self = .report(number: numbers[0], heard: numbers[1])
         case (2, 25): self = .clusterReport(term: numbers[0], since: numbers[1], ageMilliseconds: numbers[2])
-        default: throw MalformedMessage(reason: "\(bytes.count) bytes that say nothing")
+        default: throw MalformedMessage(reason: "\(bytes.count) bytes cannot be decoded")
         }
     }
 }

@@ -290,7 +290,7 @@ extension RouteBoard.State {
 
     mutating func choosePrimary(_ port: PortType, excluding failed: Set<NodeName>) -> RouteBoard.Route {
         // DE8: while two servers are writable nobody is led to either.
-        if table.splitBrain { return .refuse(.noPrimary("two writable servers were seen")) }
+        if table.splitBrain { return .refuse(.noPrimary("two writable servers were detected")) }
         guard let primary = table.primary else {
             switch table.withoutPrimary {
             case .hold: return .hold

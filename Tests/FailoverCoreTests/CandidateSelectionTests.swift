@@ -24,8 +24,8 @@ import Testing
         ("SE10", "SE10: its promotion failed in this operation"), ("standing", "SE5: standing diverged"),
         ("nofailover", "SE5: tagged nofailover"), ("drained", "SE5: drained"), ("silent", "SE3: has not pledged"),
         ("storage", "DE4: storage stalled"), ("paused", "SE5: replay is paused"),
-        ("guard", "SE5: no guard is reported"),
-        ("system", "D60: another system identifier"), ("data", "SE5: its data was replaced and is not ready"),
+        ("guard", "SE5: its guard does not report"),
+        ("system", "D60: its system identifier differs"), ("data", "SE5: its data was replaced and is not ready"),
         ("timeline", "AG18: timeline 9 is not in the lineage"),
     ]) func `a rejection names its rule (SE5, D69)`(flaw: String, text: String) {
         var q = question(["b": 900, "c": 900])
@@ -72,7 +72,7 @@ import Testing
         let found = CandidateSelection(q)
         #expect(found.candidates.map(\.node.name) == [name("b"), name("c"), name("a")])
         let best = try #require(found.candidates.first)
-        #expect(found.notChosen(besides: best).first?.reason == "DE4: its disk or server failed a moment ago")
+        #expect(found.notChosen(besides: best).first?.reason == "DE4: its disk or server failed recently")
         q.state.synchronous.mode = .off
         q.state.synchronous.rules = [rule(1, "a", [], 0)]
         q.lastPrimaryLSN = LSN(950)
@@ -124,7 +124,7 @@ import Testing
         q.state.operation = operation("op", .failover, from: "a", to: "c", fromToken: 1, ballot: 2)
         let found = CandidateSelection(q)
         #expect(found.candidates.map(\.node.name) == [name("c")])
-        #expect(found.rejected[name("b")] == "not the node that was asked for")
+        #expect(found.rejected[name("b")] == "not the requested node")
     }
 
     @Test func `mode off promotes within max_lag_threshold when the primary's report was recent (SE6)`() {

@@ -89,7 +89,7 @@ import Testing
         #expect(objections(tagged) == ["SE5: tagged nofailover", "SE5: drained"])
         #expect(objections(node, fresh: false) == ["DE7: silent"])
         #expect(objections(node) { $0.facts?.storage = .stalled } == ["DE4: its disk stalls"])
-        #expect(objections(node) { $0.facts?.server?.systemIdentifier = 1 } == ["D60: another system identifier"])
+        #expect(objections(node) { $0.facts?.server?.systemIdentifier = 1 } == ["D60: its system identifier differs"])
         #expect(objections(node) { $0.facts?.server?.isReplayPaused = true } == ["SE5: replay is paused"])
         #expect(objections(node) { $0.facts?.server?.receiver = nil } == ["DE7: does not stream"])
         #expect(objections(node) { $0.facts?.server?.timeline = TimelineID(9) } == ["AG18: timeline 9 is not in the lineage"])

@@ -69,7 +69,7 @@ import Testing
         let lineage = Lineage(of: TimelineID(2), records: [timeline(2, parent: 1, fork: 100)])
         let proof = LosslessProof(
             rules: [rule(1, "a", ["b", "c"], 1)], pledges: pledges(["b": at(3, 9), "c": at(2, 7)]), lineage: lineage)
-        #expect(proof.bound == nil && proof.missing.first?.contains("1 of 2 synchronous members are silent") == true)
+        #expect(proof.bound == nil && proof.missing.first?.contains("1 of 2 synchronous standbys do not report") == true)
     }
 
     @Test func `the stopped primary's own end covers its rule, the lower cover counts (SE4 a)`() {

@@ -39,7 +39,7 @@ import Testing
         for node in ["b", "c"] { bench.pledge(node, at(2, 950)) }
         let decision = bench.decide()
         #expect(decision.assigned?.node == name("b"))
-        #expect(decision.notChosen.first?.reason == "DE4: its disk or server failed a moment ago")
+        #expect(decision.notChosen.first?.reason == "DE4: its disk or server failed recently")
     }
 
     @Test func `a failover that a person asks for never ends with the same primary while another node can be (SE6)`() throws {

@@ -86,7 +86,7 @@ import Testing
         #expect(members[0]["role"]?.string == "leader")
         let split = try await TestAPI(example { $0.splitBrain = true }).json("GET", "/cluster")
         #expect(split["routing_table"]?["primary"] == .null)
-        #expect(split["routing_table"]?["primary_reason"]?.string == "two writable servers were seen")
+        #expect(split["routing_table"]?["primary_reason"]?.string == "two writable servers were detected")
     }
 
     @Test func `E09 cluster state`() async throws {

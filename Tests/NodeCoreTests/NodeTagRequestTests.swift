@@ -43,7 +43,7 @@ import Testing
         let shown = bench.view("a")?.nodes.first { $0.name == name("b") }?.tags
         #expect(shown?.ordered?.nosync == true && shown?.file == nil)
         let plan = try #require(bench.ask("a", .tag(node: name("b"), set: .init(), removed: [.nosync]), rehearses: true)).get().plan
-        #expect(plan?.steps == ["nosync: true -> false (as usual)"])
+        #expect(plan?.steps == ["nosync: true -> false (default)"])
         _ = bench.ask("a", .tag(node: name("b"), set: .init(), removed: [.nosync]))
         #expect(bench.state("a").nodes[name("b")]?.tags == NodeTags())
     }

@@ -5,7 +5,7 @@ import Testing
 /// What people read of a change that JSON tells in other words.
 @Suite struct TextOfChangesTests {
     @Test(arguments: [
-        ("released", "node1 gave up its lease"), ("expired", "the lease of node1 ended"), ("attested", "node1 is off"),
+        ("released", "node1 released its lease"), ("expired", "the lease of node1 ended"), ("attested", "node1 is off"),
     ])
     func `a failover says why the old primary cannot write any more`(method: String, words: String) throws {
         let json = """

@@ -41,7 +41,7 @@ extension ScenarioTests.ThreeNodes {
             let events = ClientProgram.run("audit list --all -n 1000 -o json", on: node, of: sandbox)
             #expect(events.output.contains("nobody is let in without it"), "\(events)")
             let doctor = ClientProgram.run("doctor security -o json", on: node, of: sandbox)
-            #expect(doctor.output.contains("2 members proved the secret"), "\(doctor)")
+            #expect(doctor.output.contains("2 members authenticated with the cluster secret"), "\(doctor)")
         }
 
         @Test func `replication is encrypted, and the members have one authority`() async throws {

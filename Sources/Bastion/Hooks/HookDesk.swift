@@ -123,8 +123,8 @@ final class HookDesk: Sendable {
         let fields = ["hook": call.action.rawValue, "role": call.role.text(hooks)]
         let limit = call.token == nil ? hooks.timeLimit : hooks.promotionTimeLimit
         guard isLatest(number, place) else {
-            log(NodeEvent(.warning, "hook.skipped", "\(call.action.rawValue) does not run: another change came before it began", fields))
-            return .ended("another change came before it began")
+            log(NodeEvent(.warning, "hook.skipped", "\(call.action.rawValue) is skipped: another change superseded it", fields))
+            return .ended("another change superseded it")
         }
         let end: HookProgram.End
         do throws(BastionError) {

@@ -24,7 +24,7 @@ struct MemberSurvey {
             }
             guard let hello = answer.hello, let expected = answer.address.name?.rawValue, members.contains(expected) else { continue }
             if hello.clusterID == cluster, hello.nodeName.rawValue != expected {
-                found.append("at the address of \(place) answers node \"\(hello.nodeName)\"")
+                found.append("the address of \(place) is used by node \"\(hello.nodeName)\"")
             }
             if let other = hello.clusterID, other != cluster {
                 found.append("\(place) runs as a member of another cluster, \(other.short)")

@@ -67,7 +67,7 @@ struct Confirmation: Sendable {
         guard confirmedName != nil || mayPrompt else { throw cannotPrompt(remedy: "--confirm NAME") }
         guard let plan = try await rehearse() else { return false }
         guard let name = plan.name, !name.isEmpty else {
-            throw BastionError(.unavailable, "could not learn the name of the \(plan.subject) to confirm")
+            throw BastionError(.unavailable, "could not determine the name of the \(plan.subject) to confirm")
         }
         if let given = confirmedName {
             guard given == name else {

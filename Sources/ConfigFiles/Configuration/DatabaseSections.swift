@@ -177,7 +177,7 @@ extension ConfigurationKey {
             "the device resets the machine this long after the last ping; whole seconds, at most three quarters of the lease"),
         Self(
             "synchronous.mode", \.synchronous.mode, .optional(.choice),
-            "quorum degrades after that is committed; strict never degrades, commits wait", .cluster,
+            "without a replica, quorum falls back to asynchronous commits, and strict blocks commits", .cluster,
             standard: "quorum with at least two replicas, else off", example: "quorum"),
         Self(
             "synchronous.node_count", \.synchronous.nodeCount, .optional(.integer(1...15)),

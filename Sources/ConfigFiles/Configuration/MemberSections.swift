@@ -128,7 +128,7 @@ extension ConfigurationKey {
             standard: "raft in node.state_dir", follows: "node.state_dir"),
         Self("raft.bind_port", \.raft.bindPort, .port, "Raft port"),
         Self(
-            "raft.bind_address", \.raft.bindAddresses, .addresses, "listen address of the Raft port", standard: "as node.address says",
+            "raft.bind_address", \.raft.bindAddresses, .addresses, "listen address of the Raft port", standard: "derived from node.address",
             example: "0.0.0.0"),
         Self(
             "raft.bootstrap", \.raft.bootstrap, .flag,

@@ -86,7 +86,7 @@ extension ConfigurationKey {
         Self("proxy.primary_port", \.proxy.primaryPort, .port, "routes to the primary"),
         Self("proxy.replica_port", \.proxy.replicaPort, .port, "routes to a replica, or to the primary if there is none"),
         Self(
-            "proxy.bind_address", \.proxy.bindAddresses, .addresses, "listen address of both ports", standard: "as node.address says",
+            "proxy.bind_address", \.proxy.bindAddresses, .addresses, "listen address of both ports", standard: "derived from node.address",
             example: "0.0.0.0"),
         Self(
             "proxy.drain_timeout", \.proxy.drainTimeout, .duration(.zero ... .seconds(86400)),

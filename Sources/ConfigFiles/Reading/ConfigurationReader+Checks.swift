@@ -36,7 +36,7 @@ extension ConfigurationReader {
             ("nosync", tags.nosync, "sync_priority", tags.syncPriority),
         ] where flag != nil && priority != nil && flag != (priority == 0) {
             collector.warning(
-                about: "node.tags.\(other)", "node.tags.\(other) and node.tags.\(name) contradict each other: \(name) counts",
+                about: "node.tags.\(other)", "node.tags.\(other) and node.tags.\(name) contradict each other: \(name) takes precedence",
                 hint: "give one of them")
         }
     }

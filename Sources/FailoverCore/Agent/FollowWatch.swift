@@ -92,7 +92,7 @@ struct FollowWatch: Sendable {
     mutating func endStart(_ activity: String, _ now: ClockStamp) {
         guard !isEndingStart else { return }
         isEndingStart = true
-        if endedStarts > 0, mayCopy(now) { copyReason = "its server waits for WAL that it does not get: \(activity)" }
+        if endedStarts > 0, mayCopy(now) { copyReason = "its server waits for WAL that does not arrive: \(activity)" }
         endedStarts += 1
     }
 

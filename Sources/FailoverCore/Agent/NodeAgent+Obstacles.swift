@@ -37,7 +37,7 @@ extension NodeAgent {
         if c.holdsLease { return delayedCommits(c) }
         if let archive: String = archiveObstacle(c) { return archive }
         if c.state.hasDiverged(data: c.facts?.dataID) {
-            return "its data has diverged from the followed cluster; replace it with `pgbastion node reinit \(c.me)`"
+            return "its data has diverged from the upstream cluster; replace it with `pgbastion node reinit \(c.me)`"
         }
         guard let since = memory.watch.since, c.now.since(since) >= FollowWatch.patience, memory.job == nil else { return nil }
         if c.server != nil, memory.delayed.hasPendingWAL(now: c.now) {

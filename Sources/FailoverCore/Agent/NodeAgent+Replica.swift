@@ -29,7 +29,7 @@ extension NodeAgent {
         if isForeign(stopped.control.systemIdentifier, c) { return [] }  // The facts may be older than the files.
         if ranWithoutToken(stopped, c) {
             // Same timeline, other records: positions prove nothing, and `pg_rewind` sees no fork.
-            let why: String = "AG1: it ran writable on timeline \(stopped.end.timeline) without the token"
+            let why: String = "AG1: it was writable on timeline \(stopped.end.timeline) without the fencing token"
             memory.failure = why
             return clone(upstream, reason: why, c)
         }

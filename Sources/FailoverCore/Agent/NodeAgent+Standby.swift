@@ -25,8 +25,8 @@ extension NodeAgent {
         guard stopped.wasStandby || stopped.hasBackupLabel == true || isAsDemoted else {
             memory.state = "failed"
             memory.failure =
-                "D42: its data ran writable, so they may differ from those of \(standby.upstream.address); "
-                + "replace them with `pgbastion node reinit \(c.me)`"
+                "D42: its server was writable, so its data may differ from that of \(standby.upstream.address); "
+                + "replace it with `pgbastion node reinit \(c.me)`"
             return []
         }
         memory.state = "starting"

@@ -68,11 +68,11 @@ extension GuardCore {
     private func refusalOfAdoption(
         _ role: AdoptionRequest.Role, standbySignal: Bool?
     ) -> (rule: String, reason: String)? {
-        if isEnding { return ("GU5", "the guard is ending") }
+        if isEnding { return ("GU5", "the guard is shutting down") }
         if status.state == .fencing { return ("LE4", "fencing is under way") }
         if hasPostmaster { return ("AG14", "a server is running already") }
         guard sweeping?.kills != true, [.empty, .fenced, .armed].contains(status.state) else {
-            return ("LE11", "an earlier server is being ended")
+            return ("LE11", "an earlier server is being terminated")
         }
         switch role {
         case .standby:

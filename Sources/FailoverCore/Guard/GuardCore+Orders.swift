@@ -48,7 +48,7 @@ extension GuardCore {
         if isNew, !isUnleasedPrimary, status.mayBeWritable || [.primary, .stopping].contains(status.state) {
             return out.refuse("LE5", "the token cannot be raised while the server runs as primary or stops")
         }
-        if isNew, isEnding { return out.refuse("GU5", "the guard is ending") }
+        if isNew, isEnding { return out.refuse("GU5", "the guard is shutting down") }
         guard isNew else { return lease.count(term, mode: mode) }
         lease = lease.emptied()
         lease.count(term, mode: mode)
@@ -69,7 +69,7 @@ extension GuardCore {
         }
         if now.wasSuspended(since: term.requestedAt) { return ("LE1", "the machine was suspended since the request") }
         if !hasLease, term.deadline.advanced(by: .zero - LeaseTimes.stopBudget(term.duration)).raw <= now.raw {
-            return ("LE3", "the lease is over already")
+            return ("LE3", "the lease has already expired")
         }
         return nil
     }
@@ -117,7 +117,7 @@ extension GuardCore {
 
     /// Why no postmaster can be started now, whatever the kind.
     func refusalOfStart() -> (rule: String, reason: String)? {
-        if isEnding { return ("GU5", "the guard is ending") }
+        if isEnding { return ("GU5", "the guard is shutting down") }
         if status.state == .fencing { return ("LE4", "fencing is under way") }
         if hasPostmaster { return ("AG14", "a server is running") }
         if let stranger = status.stranger { return ("AG14", "a server with pid \(stranger.pid) runs in the data directory") }

@@ -44,10 +44,10 @@ extension GuardCore {
     mutating func fenceIfLeaseIsOver(_ out: inout Output) {
         guard hasLease, lease.mode == .timed else { return }
         guard let fenceAt = fenceAt(out.now) else {
-            return fence(token: status.token, reason: "the machine was suspended: the lease is over (LE1)", &out)
+            return fence(token: status.token, reason: "the machine was suspended: the lease has expired (LE1)", &out)
         }
         if out.now.raw >= fenceAt.raw {
-            fence(token: status.token, reason: "the lease was not renewed before its end (LE4)", &out)
+            fence(token: status.token, reason: "the lease expired before it was renewed (LE4)", &out)
         }
     }
 

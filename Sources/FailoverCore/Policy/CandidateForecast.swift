@@ -25,7 +25,7 @@ package enum CandidateForecast {
         to node: NodeRecord, _ state: ClusterState, _ report: NodeReport, _ primaryAnswers: Bool
     ) -> [String] {
         var found: [String] = []
-        if report.guardStatus == nil { found.append("SE5: no guard is reported") }
+        if report.guardStatus == nil { found.append("SE5: its guard does not report") }
         if let unfit = report.unfitToLead { found.append(unfit) }
         if let job = report.facts?.unfinishedJob { found.append("D48: a \(job) is not finished") }
         switch report.facts?.storage {
@@ -38,7 +38,7 @@ package enum CandidateForecast {
         }
         guard let server = report.facts?.server else { return found + ["SE5: its server does not answer"] }
         if let expected = state.systemIdentifier, server.systemIdentifier != expected {
-            found.append("D60: another system identifier")
+            found.append("D60: its system identifier differs")
         }
         if server.isReplayPaused { found.append("SE5: replay is paused") }
         if !state.mayContinueServed(server.timeline) {

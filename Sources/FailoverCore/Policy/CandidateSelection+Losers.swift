@@ -13,7 +13,7 @@ extension CandidateSelection {
     /// The first rule of SE6 by which `loser` comes after `winner`.
     private static func difference(_ loser: Candidate, from winner: Candidate) -> String {
         if loser.node.tags.nofailover, !winner.node.tags.nofailover { return "SE5: tagged nofailover" }
-        if loser.isSuspect, !winner.isSuspect { return "DE4: its disk or server failed a moment ago" }
+        if loser.isSuspect, !winner.isSuspect { return "DE4: its disk or server failed recently" }
         if winner.isLossless, !loser.isLossless { return "SE6: not proven lossless" }
         if let obstacle = loser.promotionObstacle, winner.isReady { return "SE6: not ready: \(obstacle)" }
         if loser.isLossless, loser.pledge.isStopped, !winner.pledge.isStopped { return "SE6: its server is stopped" }
@@ -24,6 +24,6 @@ extension CandidateSelection {
         if mine.lsn < theirs.lsn { return "SE6: \(theirs.lsn - mine.lsn) bytes behind" }
         if loser.node.tags.priority != winner.node.tags.priority { return "D35: failover_priority \(loser.node.tags.priority / 100)" }
         if loser.pledge.isStopped, !winner.pledge.isStopped { return "SE6: its server is stopped" }
-        return "D35: equal, another was preferred"
+        return "D35: equally advanced, but another node was preferred"
     }
 }

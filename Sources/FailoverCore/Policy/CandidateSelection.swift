@@ -69,7 +69,7 @@ package struct CandidateSelection: Sendable, Hashable {
         }
         candidates.sort { CandidateSelection.isBetter($0, $1, leader: q.leader) }
         if let fixed = q.state.operation?.to, q.state.operation?.toIsFixed == true {
-            for c in candidates where c.node.name != fixed { rejected[c.node.name] = "not the node that was asked for" }
+            for c in candidates where c.node.name != fixed { rejected[c.node.name] = "not the requested node" }
             candidates.removeAll { $0.node.name != fixed }
         }
     }
@@ -89,11 +89,11 @@ package struct CandidateSelection: Sendable, Hashable {
         guard let pledge = q.pledges[node.name] else { return no("SE3: has not pledged") }
         guard pledge.storage == .healthy || pledge.storage == .full else { return no("DE4: storage \(pledge.storage.rawValue)") }
         guard !pledge.isReplayPaused else { return no("SE5: replay is paused") }
-        guard let report = q.reports[node.name], report.guardStatus != nil else { return no("SE5: no guard is reported") }
+        guard let report = q.reports[node.name], report.guardStatus != nil else { return no("SE5: its guard does not report") }
         guard !report.isStopping else { return no("SE5: its daemon is stopping") }
         if let unfit = report.unfitToLead { return no(unfit) }
         if let server = report.facts?.server, let expected = q.state.systemIdentifier, server.systemIdentifier != expected {
-            return no("D60: another system identifier")
+            return no("D60: its system identifier differs")
         }
         // SE1: the standing belongs to the data it was given for.
         guard pledge.dataID == node.dataID || q.state.lastToken == .never else {

@@ -210,7 +210,7 @@ extension FailoverPolicy {
             memory.excluded.insert(primary.node)
             d.propose(.abandonAssignment(token: primary.token, reason: reason), ["SE10", "D33"])
         }
-        if primary.phase == .ended { return giveUp("\"\(primary.node)\" gave its lease up") }
+        if primary.phase == .ended { return giveUp("\"\(primary.node)\" released its lease") }
         let waited = memory.timeInPhase(c.now)
         guard let report = c.fresh(primary.node) else {
             if waited >= settings.leaseTimeout { giveUp("\"\(primary.node)\" does not report") }
@@ -225,7 +225,7 @@ extension FailoverPolicy {
                 ["D32", "D12"])
             return
         }
-        if report.failedToken == primary.token { return giveUp(report.failure ?? "its agent gave up") }
+        if report.failedToken == primary.token { return giveUp(report.failure ?? "its agent reported a failure") }
         if let incarnation = report.guardStatus?.incarnation, incarnation != primary.guardIncarnation {
             return giveUp("LE5: its guard was restarted")
         }

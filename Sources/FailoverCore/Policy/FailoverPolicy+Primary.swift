@@ -23,10 +23,10 @@ extension FailoverPolicy {
         }
         switch primary.phase {
         case .ended:
-            startFailover(c, &d, ["DE2", "LE8"], "the last primary \"\(primary.node)\" has given up its lease")
+            startFailover(c, &d, ["DE2", "LE8"], "the last primary \"\(primary.node)\" has released its lease")
         case .assigned:
             if c.state.operation == nil {
-                d.propose(.abandonAssignment(token: primary.token, reason: "no operation drives it"), ["SE10"])
+                d.propose(.abandonAssignment(token: primary.token, reason: "the promotion has no running operation"), ["SE10"])
             }
         case .serving: watchServing(primary, c, &d)
         }

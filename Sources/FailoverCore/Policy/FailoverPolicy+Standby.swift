@@ -42,7 +42,7 @@ extension FailoverPolicy {
         let waited = memory.timeInPhase(c.now)
         let receiving = c.state.dataNodes.map(\.name).filter { c.fresh($0)?.facts?.server?.receiver != nil }
         guard receiving.isEmpty else {
-            memory.explanation = "\(names(receiving)) still receive from the cluster that is followed"
+            memory.explanation = "\(names(receiving)) still receive WAL from the upstream cluster"
             return
         }
         let silent = c.state.dataNodes.map(\.name).filter { c.fresh($0)?.position == nil && !memory.excluded.contains($0) }
@@ -91,7 +91,7 @@ extension FailoverPolicy {
         if node.tags.nofailover { return "tagged nofailover" }
         if node.drained { return "drained" }
         if server.isReplayPaused { return "replay is paused" }
-        if report.guardStatus?.state != .standby { return "its guard does not hold a standby" }
+        if report.guardStatus?.state != .standby { return "its guard does not supervise a standby" }
         if report.facts?.storage != .healthy { return "its disk is not healthy" }
         if memory.excluded.contains(node.name) { return "its promotion failed" }
         if let unfit = report.unfitToLead { return unfit }

@@ -32,7 +32,7 @@ package struct FailoverPolicy: Sendable {
         // D29: while a writable server is seen elsewhere nobody is appointed.
         if d.splitBrain, case .assignPrimary = d.command {
             d.command = nil
-            memory.explanation = "D29: a writable server without the current token is seen; no node is promoted"
+            memory.explanation = "D29: a writable server without the current fencing token was detected; no node is promoted"
         }
         if d.command == nil { d.refusal = memory.explanation }
         return d
@@ -99,7 +99,7 @@ package struct FailoverPolicy: Sendable {
                 let token = status.token
             else { continue }
             guard token != c.state.primary?.token || name != c.state.primary?.node else { continue }
-            d.orders[name] = .fence(token, reason: "DE8: writable without the current token")
+            d.orders[name] = .fence(token, reason: "DE8: writable without the current fencing token")
             d.splitBrain = true
         }
     }

@@ -37,8 +37,8 @@ package struct LosslessProof: Sendable, Hashable {
             guard cover == nil else { continue }
             let silent = rule.members.count - positions(of: rule, pledges).count
             missing.append(
-                "rule of token \(rule.token): primary \"\(rule.primary.node)\" has not answered as stopped, and "
-                    + "\(silent) of \(rule.members.count) synchronous members are silent (k = \(rule.required))")
+                "rule of token \(rule.token): primary \"\(rule.primary.node)\" has not confirmed its shutdown, and "
+                    + "\(silent) of \(rule.members.count) synchronous standbys do not report (k = \(rule.required))")
         }
         bound = missing.isEmpty ? covers.compactMap { $0 }.max() : nil
     }

@@ -41,7 +41,7 @@ package struct RoutingView: Sendable {
             table.drained[node.name] = RoutingTable.Drain(limit: node.drainMilliseconds.map { .milliseconds($0) })
         }
         if state.isStandby, let upstream = state.standby?.upstream {
-            table.withoutPrimary = .refuse("this cluster follows another one and takes no writes; they belong to \(upstream.address)")
+            table.withoutPrimary = .refuse("this is a standby cluster and accepts no writes; send them to \(upstream.address)")
             // Without an epoch, a proxy that knew the last primary would hold sessions for its successor.
             if state.isDemoted { table.epoch = state.lastToken }
         }
@@ -53,7 +53,7 @@ package struct RoutingView: Sendable {
         if isHolding || holdingUpgrade != nil {
             table.withoutPrimary = .hold
         } else if splitBrain {
-            table.withoutPrimary = .refuse("two writable servers were seen; an operator must decide")
+            table.withoutPrimary = .refuse("two writable servers were detected; an operator must decide")
         } else if primary.phase != .serving {
             table.withoutPrimary = .refuse("no node is the primary now; a failover is in progress")
         } else if isCutOff, !(primary.node == me && holdsLease) {

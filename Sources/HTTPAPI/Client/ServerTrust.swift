@@ -56,7 +56,8 @@ package enum ServerTrust {
         guard let file else { return text }
         do throws(TLSError) {
             let known = try Certificate.read(file).map { $0.fingerprint }
-            return known.contains(authority.fingerprint) ? text : "\(text), believed is SHA-256 \(known.joined(separator: " or "))"
+            if known.contains(authority.fingerprint) { return text }
+            return "\(text), but the trusted CA has SHA-256 \(known.joined(separator: " or "))"
         } catch {
             // A folder of certificates has no one fingerprint.
             return text

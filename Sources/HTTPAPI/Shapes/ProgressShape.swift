@@ -34,7 +34,7 @@ struct ProgressShape: Codable, Sendable {
         let job = view.job
         rewind = Rewind(
             phase: job.phase, percent: job.percent, bytesTotal: job.bytesTotal, bytesCopied: job.bytesCopied,
-            filesTotal: nil, filesTotalReason: "PostgreSQL's programs do not say", filesCopied: job.filesCopied,
+            filesTotal: nil, filesTotalReason: "PostgreSQL's programs do not report it", filesCopied: job.filesCopied,
             startTime: job.startedAt,
             elapsedSeconds: job.startedAt.flatMap { Timestamp.seconds(from: $0, to: view.capturedAt) }, error: job.error,
             recentOutput: job.recentOutput ?? [])

@@ -25,7 +25,8 @@ struct DecisionTracker: Sendable {
         guard latest.splitBrain != wasSplitBrain || latest.orders != ordersInForce else { return false }
         if latest.splitBrain, !wasSplitBrain {
             effects.log(
-                .error, "cluster.split_brain", "a writable server without the current token was seen; it is being fenced", ["rule": "DE8"])
+                .error, "cluster.split_brain", "a writable server without the current fencing token was detected; it is being fenced",
+                ["rule": "DE8"])
         }
         (wasSplitBrain, ordersInForce) = (latest.splitBrain, latest.orders)
         return true

@@ -22,7 +22,7 @@ struct AccessPlanner: RequestPlanner {
         review.steps =
             isOn
             ? ["refuse proxied clients that a direct connection would refuse", "admit the proxies for clients that the rules allow"]
-            : ["stop refusing clients at the proxies: PostgreSQL judges them by the proxy's address again"]
+            : ["stop refusing clients at the proxies: PostgreSQL applies its rules to the proxy's address again"]
         return change(.enforceAccessRules(isOn), rules: [], summary: summary)
     }
 
@@ -42,7 +42,7 @@ struct AccessPlanner: RequestPlanner {
 
     private func reviewRotation(_ review: inout ChangeReview) {
         review.ask(
-            "members.proven", state.canReplicateSecrets, or: "not every member has proven the cluster secret",
+            "members.proven", state.canReplicateSecrets, or: "not every member has authenticated with the cluster secret",
             "see `pgbastion doctor security`")
         review.ask(
             "one_primary", state.isStandby || state.primary.map(observed.answers) == true, or: "no primary serves",

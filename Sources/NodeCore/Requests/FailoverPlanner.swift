@@ -48,7 +48,7 @@ struct FailoverPlanner: RequestPlanner {
         }
         let next = target?.rawValue ?? "the best replica"
         review.target = target
-        review.steps = ["fence \(primary.node) and prove it", "promote \(next)", "send writes to \(next)"]
+        review.steps = ["fence \(primary.node) and verify the fence", "promote \(next)", "send writes to \(next)"]
         if let target, let old = observed.reports[primary.node]?.report.facts?.server, let new = observed.reports[target]?.report {
             let lost = SlotForecast.fates(of: old, on: new, under: primary.token).filter { $0.state != .ready }
             review.steps += lost.map { "note: logical slot \($0.slot) is not ready on \(target): its consumer may have to resynchronize" }

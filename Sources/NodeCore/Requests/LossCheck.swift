@@ -39,7 +39,7 @@ struct LossCheck {
     }
 
     private func lossRefusal(_ node: NodeName, _ loss: UInt64?, _ facts: String) -> BastionError {
-        let bound = loss.map { "up to \($0) bytes of acknowledged WAL could be lost" } ?? "it is not known how much could be lost"
+        let bound = loss.map { "up to \($0) bytes of acknowledged WAL could be lost" } ?? "the possible data loss is unknown"
         let others = state.dataNodes.map(\.name).filter { $0 != node && $0 != state.primary?.node }
         let option = loss.map { "--allow-data-loss \($0)" } ?? "--allow-unknown-loss"
         let allowance = ", or accept the loss with `pgbastion failover --to \(node) \(option)`"

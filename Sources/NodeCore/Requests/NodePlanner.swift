@@ -30,10 +30,10 @@ struct NodePlanner: RequestPlanner {
         guard let record = state.nodes[node] else { return .refuse(notFound(node)) }
         if record.standing == .fenced { return alreadySo("\(node) is fenced") }
         observed.changeChecks.reviewFence(&review, node: observed.factCollector.facts(of: record))
-        review.steps = ["forbid \(node) to be writable, until `pgbastion node unfence \(node)`"]
+        review.steps = ["prevent \(node) from accepting writes, until `pgbastion node unfence \(node)`"]
         if observed.isPrimaryNode(node) {
             review.steps += [
-                "end the lease and the server of \(node), and prove it; sessions are cut",
+                "end the lease of \(node), stop its server and verify that; sessions are terminated",
                 state.paused == nil ? "promote another node if one is proven lossless" : "no promotion: automatic failover is paused",
             ]
         }

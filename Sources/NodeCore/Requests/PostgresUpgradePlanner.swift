@@ -102,7 +102,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
         review.ask(
             "upgrade.way_back", retainsNone || upgrade.retained != nil,
             or: retained.map { "\"\($0)\" is not a replica that may be promoted" } ?? "no replica can keep the old version",
-            "name one with `--keep NODE`, or give up the rollback with `--keep-none`")
+            "name one with `--keep NODE`, or do without a rollback with `--keep-none`")
         let names: String = upgrade.replicas.map(\.rawValue).joined(separator: ", ")
         review.steps =
             [

@@ -84,7 +84,7 @@ struct ScheduleAdvisor {
             guard steps.isEmpty else { return .nothing("it was restarted") }
             guard let server = observed.fresh(node)?.facts?.server else { return .waits("\(node) does not answer") }
             guard !observed.pendingRestart(server, isPrimary: observed.isPrimaryNode(node)).isEmpty else {
-                return .nothing("no setting of \(node) waits for a restart")
+                return .nothing("no setting of \(node) has a pending restart")
             }
             return orderObjection(to: node).map(PlannedStep.waits) ?? .request(.restart(node: node))
         case .restartPending(nil): return nextOfAll(after: steps)
@@ -95,7 +95,7 @@ struct ScheduleAdvisor {
         if let obstacle = obstacle(after: steps.last) { return obstacle }
         let servers = restartOrder
         guard let next = RestartOrder.next(servers, lowered: observed.loweredSettings) else {
-            return .nothing("no setting waits for a restart")
+            return .nothing("no setting has a pending restart")
         }
         switch next {
         case .restart(let node):

@@ -60,7 +60,7 @@ struct SchedulePlanner: RequestPlanner {
             let judged = judge(request, plan.metadata(step: 1))
             (objection, review.steps, review.target) = (judged.refusal, judged.steps, judged.target)
         case .waits(let why): objection = .refusal("node.healthy", why, "see `pgbastion status`")
-        case .soon: review.steps = ["restart the first server whose settings wait for it"]
+        case .soon: review.steps = ["restart the first server with a pending restart"]
         case .nothing(let why): review.steps = ["nothing, if it ran now: \(why)"]
         }
         if beginsNow {

@@ -9,9 +9,9 @@ struct StandbyPlanner: RequestPlanner {
     func promote(maxLag: UInt64?, review: inout ChangeReview) -> RequestDecision {
         guard let view = observed.standbyView else {
             guard state.standby != nil else {
-                return .refuse(.refusal("standby.ready", "this cluster follows no other one", "see `pgbastion status`"))
+                return .refuse(.refusal("standby.ready", "this is not a standby cluster", "see `pgbastion status`"))
             }
-            let summary = "the cluster has a primary of its own already"
+            let summary = "the cluster already has its own primary"
             return .reply(ClusterReply(alreadySo: true, summary: summary))
         }
         let job = observed.changeChecks.facts.nodes.compactMap(\.jobObjection).first
@@ -23,7 +23,7 @@ struct StandbyPlanner: RequestPlanner {
             "the others follow it",
         ]
         if view.isStreaming {
-            let warning = "what it accepts after the promotion is not here. Fence it first"
+            let warning = "writes that it accepts after the promotion are not replicated here. Fence it first"
             review.steps.append("note: \(view.upstream.address) still streams; \(warning)")
         }
         if let refusal = review.refusal { return .refuse(refusal) }

@@ -45,7 +45,7 @@ struct TagPlanner: RequestPlanner {
             return text.isEmpty ? "the primary" : text
         }
         guard before.orderedTags?[tag] != after.orderedTags?[tag] else { return nil }
-        let source = after.orderedTags?[tag] != nil ? "" : after.fileTags?[tag] == nil ? " (as usual)" : " (as its file says)"
+        let source = after.orderedTags?[tag] != nil ? "" : after.fileTags?[tag] == nil ? " (default)" : " (from its configuration file)"
         return "\(tag.rawValue): \(value(before)) -> \(value(after))\(source)"
     }
 }

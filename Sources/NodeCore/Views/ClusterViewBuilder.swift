@@ -266,7 +266,7 @@ struct ClusterViewBuilder {
         let server = agentContext.server
         if v.splitBrain {
             h.status = "split_brain"
-            h.reasons = ["a writable server without the current token was seen"]
+            h.reasons = ["a writable server without the current fencing token was detected"]
         } else if guardStatus?.state == .fencing || (guardStatus?.state == .fenced && guardStatus?.postmasterPID == nil) {
             h.status = "fenced"
             h.reasons = [guardStatus?.fenceReason ?? "the guard fenced this node"]

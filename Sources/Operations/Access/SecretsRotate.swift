@@ -100,7 +100,7 @@ package enum SecretsRotateOperation: CatalogueOperation {
             caveats.append("a standby cluster's service passwords are not rotated: they are those of its upstream")
         }
         if usesCertificates {
-            caveats.append("with raft.tls_enabled, members prove themselves by your certificates: replace those yourself")
+            caveats.append("with raft.tls_enabled, members authenticate with your certificates: replace those yourself")
         }
         return caveats
     }

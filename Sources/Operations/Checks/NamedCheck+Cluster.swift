@@ -30,7 +30,7 @@ extension NamedCheck {
                 "the cluster is healthy")
         },
         NamedCheck("cluster.no_split_brain", "no two servers accept writes") { asked in
-            try asked.state.must("split_brain", be: false, "one writer at most", or: "two writable servers were seen")
+            try asked.state.must("split_brain", be: false, "one writer at most", or: "two writable servers were detected")
         },
         NamedCheck("not_paused", "automatic failover is on") { asked in
             let since = asked.state.string("paused.since") ?? "-"

@@ -114,7 +114,7 @@ extension NamedCheck {
         }
         let (cluster, other) = ("the cluster of context \(context)", StatePlace(document))
         guard other.isTrue("standby.active") else {
-            return other.fail("standby.active", "\(cluster) follows no other one", actual: "false", expected: "be true")
+            return other.fail("standby.active", "\(cluster) is not a standby cluster", actual: "false", expected: "be true")
         }
         let followed = try other.text("standby.upstream_system_identifier")
         let own = try asked.state.text("primary.system_identifier")

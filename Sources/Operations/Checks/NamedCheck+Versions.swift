@@ -13,7 +13,7 @@ extension NamedCheck {
             guard known.count == asked.nodes.count else { throw CheckEnd.unknown("nodes[*].version") }
             return asked.state.pass("nodes[*].version", said)
         },
-        NamedCheck("upgrade.ready", "the cluster can go to the version", [.ofCheck("to", .text)]) { asked in
+        NamedCheck("upgrade.ready", "the cluster can be upgraded to the version", [.ofCheck("to", .text)]) { asked in
             let target = try version(asked)
             let directives = CheckSubject.known {
                 let open = try asked.state.whole("directives.pending")
@@ -26,9 +26,9 @@ extension NamedCheck {
                 expected: "be empty")
             return asked.all(
                 [CheckSubject.known { try hasStep(to: target, asked) }, directives, asked.ask("cluster.has_quorum"), configuration],
-                "the cluster can go to \(target)")
+                "the cluster can be upgraded to \(target)")
         },
-        NamedCheck("downgrade.ready", "the node can go back to the version", [.ofCheck("node"), .ofCheck("to", .text)]) { asked in
+        NamedCheck("downgrade.ready", "the node can be downgraded to the version", [.ofCheck("node"), .ofCheck("to", .text)]) { asked in
             let (node, target) = (try asked.node(), try version(asked))
             guard let present = SemanticVersion(try node.text("version")) else { throw CheckEnd.unknown(node.path(of: "version")) }
             guard target.isNeighbour(of: present), target <= present else {
@@ -50,7 +50,7 @@ extension NamedCheck {
                     "versions.feature_level", "the cluster is at feature level \(committed), which \(target) does not support",
                     expected: "be <= \(supported)")
             }
-            return node.pass("version", "\(node.name) can go back to \(target)")
+            return node.pass("version", "\(node.name) can be downgraded to \(target)")
         },
         NamedCheck("versions.all", "every node has the version", [.ofCheck("to", .text)]) { asked in
             let (wanted, path) = (asked.text("to"), "nodes[*].version")

@@ -38,7 +38,7 @@ package struct RoleChangeOutput: OperationOutput {
     private var endOfLease: String? {
         guard let from, from != to else { return nil }
         return switch fenceMethod {
-        case "released": "\(from) gave up its lease"
+        case "released": "\(from) released its lease"
         case "expired": "the lease of \(from) ended"
         case "attested": "\(from) is off, as an operator confirmed"
         default: nil

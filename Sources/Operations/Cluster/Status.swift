@@ -164,7 +164,7 @@ package struct StatusOutput: OperationOutput {
     /// The words of the health check `cluster.healthy`.
     static func findings(_ view: ClusterView) -> [String] {
         var findings: [String] = []
-        if view.splitBrain { findings.append("split brain: two writable servers were seen") }
+        if view.splitBrain { findings.append("split brain: two writable servers were detected") }
         if !view.raft.hasQuorum {
             findings.append("no quorum: \(view.raft.votersReachable) of \(view.raft.voters) voters")
         }
@@ -208,7 +208,7 @@ extension StatusOutput {
 
     private func lines(_ table: String) -> String {
         var lines = [header]
-        if splitBrain { lines.append("SPLIT BRAIN: two writable servers were seen; routing to both has stopped") }
+        if splitBrain { lines.append("SPLIT BRAIN: two writable servers were detected; routing to both has stopped") }
         if staleSeconds > 0 { lines.append("no contact with a Raft leader for \(DecimalText.age(staleSeconds))") }
         if let operation { lines.append(operation.progressLine) }
         lines += (planned ?? []).map(\.statusLine)

@@ -62,7 +62,7 @@ extension DiagnosisCheck {
             return low.isEmpty ? .ok(shown.joined(separator: ", ")) : .fail(shown.joined(separator: ", "))
         },
         machine(
-            "local", "clock_synchronised", .info, before: true, asks: "the kernel says that the clock is synchronised",
+            "local", "clock_synchronised", .info, before: true, asks: "the kernel reports that the clock is synchronised",
             hint: "install systemd-timesyncd, or chrony with `rtcsync` in its configuration; timestamps in logs and backups depend on it"
         ) { facts in
             switch facts.machine.clockSynchronised {
@@ -114,7 +114,7 @@ extension DiagnosisCheck {
                 ? .ok("\(configuration.path) is valid")
                 : .fail("\(configuration.path) has \(count(errors.count, "error"))", detail: errors.joined(separator: "\n"))
         },
-        configured("config", "port_conflicts", .error, before: true, asks: "no two listeners want the same port") { facts in
+        configured("config", "port_conflicts", .error, before: true, asks: "no two listeners use the same port") { facts in
             let conflicts = facts.configuration.errors.filter { $0.contains("is used by both") }
             return conflicts.isEmpty
                 ? .ok("every listener has its own port") : .fail("ports collide", detail: conflicts.joined(separator: "\n"))
@@ -252,7 +252,7 @@ extension DiagnosisCheck {
             if let seconds = service["WatchdogSec"], seconds != "0" { return .ok("WatchdogSec=\(seconds)") }
             // Only a unit of this type listens to the daemon, which asks for a watchdog by itself.
             return service["Type"]?.hasPrefix("notify") == true
-                ? .ok("the daemon asks for it, with 30 s")
+                ? .ok("the daemon requests it, with a timeout of 30 s")
                 : .fail("the systemd watchdog is not active", hint: "use the shipped unit: Type=notify")
         },
         machine(
@@ -330,10 +330,11 @@ extension DiagnosisCheck {
             let told = facts.peers.filter { $0.isProven != nil }
             guard !told.isEmpty else { return .skipped("no other member answered") }
             let plain = told.filter { $0.isProven == false }.map { peer in
-                "\(facts.node?.rawValue ?? "this node") and \(peer.label) (version \(peer.version ?? "unknown")) prove no common secret"
+                "\(facts.node?.rawValue ?? "this node") and \(peer.label) (version \(peer.version ?? "unknown")) share no cluster secret"
             }
             return plain.isEmpty
-                ? .ok("\(count(told.count, "member")) proved the secret") : .fail(plain[0], detail: plain.joined(separator: "\n"))
+                ? .ok("\(count(told.count, "member")) authenticated with the cluster secret")
+                : .fail(plain[0], detail: plain.joined(separator: "\n"))
         },
         replicationTLS,
         configured(

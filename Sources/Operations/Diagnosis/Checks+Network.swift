@@ -155,7 +155,7 @@ extension DiagnosisCheck {
             asks: summary("digest.agrees"), hint: "keep all logs and report it"
         ) { subject in
             guard let own = subject.diagnosis?.raft, let digest = own.stateDigest else {
-                return .skipped("the state could not be digested")
+                return .skipped("the digest of the state could not be computed")
             }
             let comparable = subject.known.filter {
                 $0.node != subject.diagnosis?.node && $0.diagnosis.raft?.appliedIndex == own.appliedIndex

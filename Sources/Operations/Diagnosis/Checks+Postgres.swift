@@ -161,7 +161,7 @@ extension DiagnosisCheck {
         cluster("replication", "streaming", .error, asks: "every replica streams", hint: "see `pgbastion lag` and the replica's log") {
             view in
             let replicas = view.replicas.filter { $0.isReplayingArchive != true || $0.job.obstacle != nil }
-            guard !replicas.isEmpty else { return .skipped(view.replicas.isEmpty ? "there is no replica" : "no replica is to stream") }
+            guard !replicas.isEmpty else { return .skipped(view.replicas.isEmpty ? "there is no replica" : "no replica should stream") }
             let idle = replicas.filter { $0.streaming != true }
             guard !idle.isEmpty else { return .ok(count(replicas.count, "replica") + " stream") }
             let obstacles = idle.compactMap { node in node.job.obstacle.map { "\(node.name): \($0)" } }

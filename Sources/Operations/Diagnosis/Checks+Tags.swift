@@ -27,13 +27,13 @@ extension DiagnosisCheck {
             }
             let wrong = told.compactMap { node, source -> String? in
                 guard view.nodes.contains(where: { $0.name.rawValue == source && $0.kind == .data }) else {
-                    return "\(node.name) is to follow \(source), which is not a data node"
+                    return "\(node.name) should follow \(source), which is not a data node"
                 }
                 guard let upstream = node.upstream, upstream.rawValue != source else { return nil }
-                return "\(node.name) is to follow \(source) and follows \(upstream)"
+                return "\(node.name) should follow \(source) but follows \(upstream)"
             }
             return wrong.isEmpty
-                ? .ok(told.isEmpty ? "all are to follow the primary" : count(told.count, "replica") + " told to follow another one")
+                ? .ok(told.isEmpty ? "no replica cascades" : count(told.count, "replica") + " configured to cascade")
                 : .fail(wrong.joined(separator: ", "))
         }
     ]

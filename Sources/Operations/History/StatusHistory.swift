@@ -13,7 +13,7 @@ package enum StatusHistoryOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "status-history", summary: "show recent history: lag, commits, sessions, write downtime, changes of primary",
         discussion:
-            "Each node keeps a day in memory, since its daemon began: two hours in steps of 10 s, the rest in steps of 2 min.\n"
+            "Each node keeps up to a day in memory, from the start of its daemon: two hours in steps of 10 s, the rest in steps of 2 min.\n"
             + "`pgbastion status --history` is the same command.",
         parameters: [
             ParameterDefinition(

@@ -34,7 +34,7 @@ package enum PeerRemoveOperation: CatalogueOperation {
                 name: "name", kind: .nodeName, help: "name of the node", isRequired: true, position: 0, example: "node3"
             ),
             ParameterDefinition(
-                name: "force", kind: .flag, help: "remove the primary's node, or give up quorum",
+                name: "force", kind: .flag, help: "remove it even if it is the primary or quorum would be lost",
                 raisesRiskTo: .destructive),
         ],
         risk: .disruptive, scope: .leader, checks: ["node.not_primary*", "membership.removal_safe*", "synchronous.replicas_left*"],

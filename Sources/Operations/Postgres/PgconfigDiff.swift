@@ -82,7 +82,7 @@ package enum PgconfigPendingRestartOperation: CatalogueOperation {
     }
 
     package static let definition = OperationDefinition(
-        name: "pgconfig.pending-restart", summary: "list settings that wait for a restart of a server",
+        name: "pgconfig.pending-restart", summary: "list settings with a pending restart",
         examples: ["pgbastion pgconfig pending-restart"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {

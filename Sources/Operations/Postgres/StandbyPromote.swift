@@ -72,7 +72,7 @@ package struct StandbyPromoteOutput: OperationOutput {
         if let plan { return plan.text }
         guard finished, let primary else { return summary }
         let timelines = fromTimeline.flatMap { from in newTimeline.map { " (timeline \(from) -> \($0))" } } ?? ""
-        return "this cluster is on its own: \(primary) is the primary\(timelines)"
+        return "this cluster no longer follows its upstream: \(primary) is the primary\(timelines)"
     }
 }
 

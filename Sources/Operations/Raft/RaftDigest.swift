@@ -53,7 +53,7 @@ package enum RaftDigestOperation: CatalogueOperation {
             do { try await Task.sleep(for: .milliseconds(100)) } catch { break }
         }
         return Output(
-            index: nil, indexReason: rows.allSatisfy { $0.index == nil } ? "no member answered" : "the members were never at one entry",
+            index: nil, indexReason: rows.allSatisfy { $0.index == nil } ? "no member answered" : "the members had no common log index",
             agreement: "unknown", nodes: rows)
     }
 

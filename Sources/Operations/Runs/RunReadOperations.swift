@@ -57,7 +57,7 @@ package enum RunOutcomeOperation: CatalogueOperation {
         package var message: String
         /// The operation it began, as `op show` prints it.
         @Nullable package var operation: OperationRow?
-        package var text: String { known ? "\(state): \(message)" : "never heard of" }
+        package var text: String { known ? "\(state): \(message)" : "the call is unknown" }
     }
 
     package static let definition = OperationDefinition(
@@ -77,7 +77,7 @@ package enum RunOutcomeOperation: CatalogueOperation {
         guard case .inspected(.outcome(let outcome)) = try await context.ask(leader, .inspect(.outcome(key))) else {
             throw BastionError(.unavailable, "node \"\(leader)\" did not report the outcome of the call")
         }
-        guard let outcome else { return Output(known: false, state: "unknown", message: "never heard of", operation: nil) }
+        guard let outcome else { return Output(known: false, state: "unknown", message: "the call is unknown", operation: nil) }
         return Output(known: true, state: state(outcome), message: outcome.message, operation: outcome.operation.map { OperationRow($0) })
     }
 

@@ -121,7 +121,7 @@ extension ClusterView {
             slots.compactMap { slot in
                 let copy = node.slotCopies?.first { $0.name == slot }
                 guard copy?.state != .ready else { return nil }
-                let reason = copy?.state == .copyable ? "it gets it when its server starts again" : copy?.reason
+                let reason = copy?.state == .copyable ? "the slot appears when its server restarts" : copy?.reason
                 return "\(node.name) does not have logical slot \(slot)" + (reason.map { ": \($0)" } ?? "")
             }
         }

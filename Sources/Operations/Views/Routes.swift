@@ -72,7 +72,7 @@ extension ClusterView {
 
     /// Why `routedPrimary` is nil.
     package var primaryReason: String {
-        if splitBrain { return "two writable servers were seen" }
+        if splitBrain { return "two writable servers were detected" }
         guard let primary else { return "no node is assigned as primary" }
         return "the promotion of \(primary.name) is in phase \(primary.phase)"
     }

@@ -73,7 +73,7 @@ actor PromotionPreparer: ServerComponent {
             quiet = ["RecoveryRetrieveRetryInterval", "RecoveryWalStream"].contains(event) ? quiet + 1 : 0
             guard !deadline.isOver else {
                 throw BastionError(
-                    .timeout, "could not learn the received position", detail: "local WAL is still being replayed after 60 s")
+                    .timeout, "could not determine the received position", detail: "local WAL is still being replayed after 60 s")
             }
             if event == "RecoveryPause" { try await requireSufficientSettings() }
             if patience.isOver { await replay.freeReplay(resumes: false) }
@@ -97,7 +97,7 @@ actor PromotionPreparer: ServerComponent {
             """, "read the received position")
         guard let row = table.rows.first, let checkpoint = row[2].flatMap({ UInt32($0) }),
             let bytes = row[4].flatMap({ UInt64($0) }), let replayed = row[1].flatMap({ LSN($0) })
-        else { throw BastionError(.failed, "could not read the received position", detail: "the server is no replica") }
+        else { throw BastionError(.failed, "could not read the received position", detail: "the server is not in recovery") }
         let received = row[0].flatMap { LSN($0) } ?? .zero
         let position = max(received, replayed)
         let reached = max(checkpoint, row[3].flatMap { UInt32($0) } ?? 0)
@@ -173,7 +173,7 @@ actor PromotionPreparer: ServerComponent {
             _ = try await own.run("CHECKPOINT", within: .seconds(12 * 3600))
             await own.close()
         } catch {
-            throw error.error("could not make a checkpoint")
+            throw error.error("could not run a checkpoint")
         }
     }
 }

@@ -77,7 +77,7 @@ actor ServerLook {
             }
             return
                 "\(names.count) WAL files are missing in the archive and wait in \(input.unarchivedWAL); `archive_command` is tried again "
-                + "every minute, and what only `archive_library` can archive is yours to archive and remove"
+                + "every minute; with `archive_library`, archive and remove them yourself"
         } catch {
             return nil
         }

@@ -89,7 +89,7 @@ actor SlotKeeper: ServerComponent {
             await session.close()
         } catch {
             await session.close()
-            throw error.error("could not make slot \"\(slot.name)\" in database \"\(consumer.database)\"")
+            throw error.error("could not create slot \"\(slot.name)\" in database \"\(consumer.database)\"")
         }
     }
 }

@@ -130,7 +130,7 @@ struct SourceServer: Sendable {
             _ = try await query("CREATE_REPLICATION_SLOT \(ServerWorker.identifier(slot)) PHYSICAL RESERVE_WAL", replication: true)
         } catch {
             // 42710: duplicate_object; it was made before.
-            if error.state != "42710" { throw error.error("could not make slot \"\(slot)\" at \(endpoint.host):\(endpoint.port)") }
+            if error.state != "42710" { throw error.error("could not create slot \"\(slot)\" at \(endpoint.host):\(endpoint.port)") }
         }
     }
 

@@ -17,7 +17,7 @@ enum LeftoverPrograms {
             if found.isEmpty { return }
             guard !deadline.isOver else {
                 throw BastionError(
-                    .busy, "could not end an earlier job on \"\(dataDirectory)\"", detail: "pid \(found[0])")
+                    .busy, "could not terminate an earlier job on \"\(dataDirectory)\"", detail: "pid \(found[0])")
             }
             for pid in found { kill(pid, SIGKILL) }
             usleep(20_000)

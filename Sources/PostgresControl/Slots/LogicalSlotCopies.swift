@@ -184,7 +184,7 @@ actor LogicalSlotCopies {
             if again.restart == file.restart { return file.isLogical ? (file, snapshot) : nil }
             file = again
         }
-        throw BastionError(.failed, "could not copy slot \"\(name)\"", detail: "it moved on each time")
+        throw BastionError(.failed, "could not copy slot \"\(name)\"", detail: "it advanced during each attempt")
     }
 
     private func bytes(_ path: String, _ session: SQLSession) async throws(BastionError) -> [UInt8]? {

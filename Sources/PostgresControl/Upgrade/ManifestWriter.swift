@@ -32,7 +32,7 @@ struct ManifestWriter: Sendable {
         for name in try DurableFiles.list(new + "/" + path) ?? [] where !UpgradeManifest.isLocal(name: name, directory: path) {
             guard !isTablespace || name.hasPrefix("PG_\(upgrade.to)_") else { continue }
             var status: stat = stat()
-            guard stat("\(new)/\(path)/\(name)", &status) == 0 else { throw DurableFiles.failure("could not look at", "\(path)/\(name)") }
+            guard stat("\(new)/\(path)/\(name)", &status) == 0 else { throw DurableFiles.failure("could not stat", "\(path)/\(name)") }
             if status.st_mode & S_IFMT == S_IFDIR {
                 children.append(path.isEmpty ? name : path + "/" + name)
             } else {

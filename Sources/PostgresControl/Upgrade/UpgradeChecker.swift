@@ -77,7 +77,7 @@ actor UpgradeChecker: ServerComponent {
             let changed: [String] = parents.map { DurableFiles.exists($0) ? $0 : DurableFiles.parent(of: $0) }
             if let closed: String = changed.first(where: { access($0, W_OK) != 0 }) { return "\"\(closed)\" is not writable" }
         }
-        return taken.first(where: DurableFiles.exists).map { "\"\($0)\" is in the way; move it away" }
+        return taken.first(where: DurableFiles.exists).map { "\"\($0)\" already exists; move it elsewhere" }
     }
 
     private func inventory() async throws(BastionError) -> Inventory {

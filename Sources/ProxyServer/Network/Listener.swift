@@ -36,7 +36,7 @@ package struct Listener: Sendable {
                     unused += listeners
                     throw BastionError(
                         .io, "could not open proxy port \(settings.port(portType)) (\(portType.rawValue)) on \"\(host)\"",
-                        detail: endpoint == nil ? "it is not an IP address" : lastError, hint: "`ss -ltnp` shows who has the port")
+                        detail: endpoint == nil ? "it is not an IP address" : lastError, hint: "`ss -ltnp` shows what uses the port")
                 }
                 listeners.append(listener)
                 port = listener.endpoint.port

@@ -32,19 +32,19 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
     static func roleChange(_ why: String) -> ProxyRefusal {
         ProxyRefusal(
             state: .adminShutdown, message: "terminating connection: \(why)",
-            hint: "Connect again; the proxy routes new sessions to the current server.")
+            hint: "Reconnect; the proxy routes new sessions to the current server.")
     }
     static func draining(_ why: String) -> ProxyRefusal {
         ProxyRefusal(
             state: .adminShutdown, message: "terminating connection: \(why)",
-            hint: "Connect again, through another node if this one stays away.")
+            hint: "Reconnect; if this node does not come back, use another one.")
     }
     static let stopping = ProxyRefusal(
         state: .cannotConnectNow, message: "the proxy of this node is stopping", hint: "Connect through another node.")
     static func serverLost(_ node: String) -> ProxyRefusal {
         ProxyRefusal(
             state: .connectionFailure, message: "the connection to server \"\(node)\" was lost",
-            hint: "Connect again; a statement without an answer may or may not have been carried out.")
+            hint: "Reconnect; a statement without a response may or may not have been executed.")
     }
     static func unreachable(_ node: String) -> ProxyRefusal {
         ProxyRefusal(
@@ -114,7 +114,7 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
         guard state == .adminShutdown else { return self }
         var refusal = self
         refusal.state = .outcomeUnknown
-        refusal.hint = "Connect again; a statement without an answer may or may not have been carried out."
+        refusal.hint = "Reconnect; a statement without a response may or may not have been executed."
         return refusal
     }
 

@@ -50,7 +50,7 @@ struct ClientHandshake {
                 client.write(ByteBuffer(string: "S"))
                 try startTLS(client, context: context)
             case .encrypted:
-                guard client.tls == nil else { throw .malformed("TLS was begun twice") }
+                guard client.tls == nil else { throw .malformed("TLS was started twice") }
                 guard case .terminate(let context) = encryption else {
                     // The server answers only a whole record.
                     let length: UInt16? = client.inbox.getInteger(at: client.inbox.readerIndex + 3)

@@ -68,7 +68,7 @@ final class LoopSessions: @unchecked Sendable {
     /// The end of a drain's patience.
     func cutDrained(_ node: NodeName) {
         for session in sessions.values where session.target?.backend.node == node {
-            session.cut(.drain, .draining("server \"\(node)\" is drained and the time to end sessions is over"))
+            session.cut(.drain, .draining("server \"\(node)\" is drained and the drain timeout has expired"))
         }
     }
 

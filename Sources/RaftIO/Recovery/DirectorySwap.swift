@@ -91,7 +91,7 @@ package struct DirectorySwap: Sendable {
     /// The new directory is in its place and cannot be taken back; both are whole.
     private func halfway(_ error: BastionError, _ kept: String) -> BastionError {
         BastionError(
-            .io, "\"\(path)\" is the new directory, but the one from before could not be given its name", detail: error.description,
+            .io, "\"\(path)\" is the new directory, but the previous one could not be renamed", detail: error.description,
             hint: "it is kept as \"\(kept)\"; repair the disk, then start, or revert with --undo", checks: error.checks)
     }
 
@@ -174,7 +174,7 @@ package struct DirectorySwap: Sendable {
         encoder.outputFormatting = .sortedKeys
         let bytes: [UInt8]
         do { bytes = try Array(encoder.encode(mark)) } catch {
-            throw BastionError(.internal, "could not encode a mark", detail: "\(error)")
+            throw BastionError(.internal, "could not encode a marker", detail: "\(error)")
         }
         let file = "\(path)/\(DirectorySwap.markName)"
         guard pgb_write_durably(file, bytes, bytes.count, 0o600) == 0 else { throw DurableFile.failure("write", file) }

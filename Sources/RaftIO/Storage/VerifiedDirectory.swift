@@ -50,7 +50,7 @@ struct VerifiedDirectory {
         let generation = record.identity.generation
         guard meta.generation == generation || meta.generation == generation + 1 else {
             throw RaftLogStore.corrupt(
-                "raft.db and stable.db are of different times",
+                "raft.db and stable.db do not belong together",
                 detail: "generation \(meta.generation) in raft.db, \(generation) in stable.db")
         }
     }

@@ -133,7 +133,7 @@ final class PeerConnection: ChannelInboundHandler {
         if let damage = error as? FrameError {
             gate.sawDamagedFrame()
             reason = BastionError(
-                .invalidData, "peer \"\(remoteAddress)\" sent what is not a frame", detail: "\(damage)")
+                .invalidData, "peer \"\(remoteAddress)\" sent an invalid frame", detail: "\(damage)")
         } else if error as? TLSError == .otherKey {
             reason = TransportCore.otherSecret(at: remoteAddress)
         } else {
@@ -172,13 +172,13 @@ final class PeerConnection: ChannelInboundHandler {
         switch (role, frame.kind) {
         case (.acceptor, .hello):
             guard purpose == nil, let message = HandshakeCoding.decode(HandshakeMessage.self, frame.payload) else {
-                close(BastionError(.invalidData, "peer \"\(remoteAddress)\" sent an unreadable hello"))
+                close(BastionError(.invalidData, "peer \"\(remoteAddress)\" sent an invalid handshake"))
                 return
             }
             answer(message)
         case (.dialler(let purpose, let expected), .hello):
             guard let message = HandshakeCoding.decode(HandshakeMessage.self, frame.payload) else {
-                close(BastionError(.invalidData, "peer \"\(remoteAddress)\" sent an unreadable hello"))
+                close(BastionError(.invalidData, "peer \"\(remoteAddress)\" sent an invalid handshake"))
                 return
             }
             accept(message.hello, purpose, expected)
@@ -204,7 +204,7 @@ final class PeerConnection: ChannelInboundHandler {
     private func accept(_ hello: PeerHello, _ purpose: PeerPurpose, _ expected: MemberID?) {
         if let expected, hello.memberID != expected {
             let error = BastionError(
-                .foreignState, "node \"\(hello.nodeName)\" at \(remoteAddress) is another member than expected",
+                .foreignState, "node \"\(hello.nodeName)\" at \(remoteAddress) is not the expected member",
                 detail: "member \(hello.memberID.short), expected \(expected.short)")
             close(error)
             return

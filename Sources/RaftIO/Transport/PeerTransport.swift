@@ -201,7 +201,7 @@ package final class PeerTransport: Sendable {
                     result.flatMap { connection in
                         connection.close()
                         return connection.remote.map { .success($0) }
-                            ?? .failure(BastionError(.internal, "a connection without hello"))
+                            ?? .failure(BastionError(.internal, "the connection has no handshake"))
                     })
             }
         }

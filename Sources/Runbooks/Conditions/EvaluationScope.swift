@@ -84,7 +84,7 @@ package struct EvaluationScope: Sendable {
 
     private func named(_ reference: Reference, in values: [String: RunbookValue]) -> RunbookValue {
         guard let path = reference.path, case .key(let name)? = path.steps.first else {
-            return .unknown("${\(reference.source)} is no value")
+            return .unknown("${\(reference.source)} is not a single value")
         }
         guard let value = values[name.value] else { return .unknown("${\(reference.source)} is not known") }
         return member(Array(path.steps.dropFirst()), of: value, reference)

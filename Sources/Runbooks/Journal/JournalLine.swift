@@ -75,7 +75,7 @@ package struct Journal: Sendable, Hashable {
         guard let name = value["kind"]?.string, let kind = JournalLine.Kind(rawValue: name) else {
             throw BastionError(.corrupt, "unknown kind of line")
         }
-        guard value["prev"]?.string == head else { throw BastionError(.corrupt, "its hash of the line before is wrong") }
+        guard value["prev"]?.string == head else { throw BastionError(.corrupt, "its hash of the previous line is wrong") }
         var fields = value
         fields.removeMember("kind")
         fields.removeMember("prev")

@@ -131,7 +131,7 @@ struct LintRules {
             guard case .run(let call) = step.kind, call.operation.value == "pause" else { continue }
             if !call.arguments.contains(where: { $0.name.value == "for" }) {
                 findings.note(
-                    .pauseWithoutEnd, at: call.operation.at, "`pause` without `for` lasts for ever when the runbook is interrupted",
+                    .pauseWithoutEnd, at: call.operation.at, "`pause` without `for` never ends if the runbook is interrupted",
                     help: "add for: 2h")
             }
             let resumes = (runbook.always + (step.context == nil ? [] : runbook.steps)).contains { other in

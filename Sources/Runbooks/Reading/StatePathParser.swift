@@ -66,7 +66,7 @@ package enum StatePathParser {
                 .failure(TemplateParser.Failure(at.part(valueStart, max(valueStart + 1, end), indent: indent), message))
             }
             guard let parts = value(&scanner, at: at, indent: indent, allowsReferences) else {
-                return problem(scanner.position, "the value of the selector is no word, quoted text or reference")
+                return problem(scanner.position, "the value of the selector must be a word, a quoted text or a reference")
             }
             let valueRange = at.part(valueStart, scanner.position, indent: indent)
             conditions.append(.init(field: Located(field, at: fieldRange), value: Template(parts, at: valueRange)))

@@ -78,7 +78,7 @@ package enum ParameterValues {
         let matching = nodes.filter { scope.matches(filter, $0) == .pass }.compactMap { $0["name"]?.string }
         guard let stranger = names.first(where: { !matching.contains($0) }) else { return }
         throw BastionError(
-            .usage, "parameter \"\(parameter.name.value)\": \"\(stranger)\" is not one of the nodes it may be",
+            .usage, "parameter \"\(parameter.name.value)\": \"\(stranger)\" is not an allowed node",
             hint: matching.isEmpty ? "no node matches at present" : "possible: \(matching.joined(separator: ", "))")
     }
 }

@@ -62,11 +62,11 @@ package struct CaseJudge {
         if found.isEmpty {
             // Steps without an operation are counted by the journal.
             let ran = result.steps.filter { $0.phase == .step && names($0.path, step) && $0.isSuccess }
-            return ran.count == 1 ? nil : "\(step) was carried out \(ran.count) times, expected once"
+            return ran.count == 1 ? nil : "\(step) was executed \(ran.count) times, expected once"
         }
         let byItem = Dictionary(grouping: found) { $0.step + ($0.item ?? "") }
         guard let most = byItem.values.map(\.count).max(), most > 1 else { return nil }
-        return "\(step) was carried out \(most) times, expected once"
+        return "\(step) was executed \(most) times, expected once"
     }
 
     private func finally(_ condition: Condition) -> String? {

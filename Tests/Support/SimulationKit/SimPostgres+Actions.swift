@@ -143,7 +143,7 @@ extension SimPostgres {
     }
 
     private func stopReceiver(_ settings: ManagedSettings) -> PostgresOutcome {
-        guard let server, server.acceptsSessions, server.phase == .recovery else { return failed("the server is no replica") }
+        guard let server, server.acceptsSessions, server.phase == .recovery else { return failed("the server is not in recovery") }
         guard server.settings?.upstream == nil else { return failed("the settings were not taken over") }
         if let stream = server.upstream { close(stream) }
         // The receiver flushes what it wrote when it ends.
