@@ -17,7 +17,7 @@ struct DelayedReplica: Sendable {
 
     /// Why the node must not be promoted. The last primary, the first one and a restored one have no older state to keep.
     func objection(node: NodeName, state: ClusterState) -> String? {
-        let lastPrimary: NodeName? = state.timelines.last { $0.forkLSN != nil }?.node
+        let lastPrimary: NodeName? = state.lastServedTimeline?.node
         guard let delay, state.barrier == nil, state.isStandby || (lastPrimary != nil && lastPrimary != node) else { return nil }
         return "SE5: it is a delayed replica (recovery_min_apply_delay = \(delay)); to promote it, reset that setting and reload"
     }

@@ -172,11 +172,10 @@ extension ClusterState {
         return server.flushLSN
     }
 
-    /// The lineage of the last primary that served; nil before the first.
-    package var servedLineage: Lineage? {
-        let served = timelines.last { $0.forkLSN != nil }
-        return served.map { Lineage(of: $0.timeline, records: timelines) }
-    }
+    /// The timeline of the last primary that served; nil before the first. Abandoned promotions do not count.
+    package var lastServedTimeline: TimelineRecord? { timelines.last(where: \.hasServed) }
+
+    package var servedLineage: Lineage? { lastServedTimeline.map { Lineage(of: $0.timeline, records: timelines) } }
 
     /// DE3, DE4: this failover replaces a primary whose server or disk hangs. The record of the decision tells every leader.
     func wasStartedForFault(_ operation: OperationRecord) -> Bool {

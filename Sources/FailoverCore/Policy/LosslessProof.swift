@@ -112,7 +112,7 @@ extension ClusterState {
     /// The first primary of all was appointed with everything there was. When it is given up before it served, its rule goes with it,
     /// and it is still the one that has everything.
     fileprivate var firstRule: [AckRule] {
-        guard barrier == nil, let primary, primary.phase == .ended, timelines.allSatisfy({ $0.forkLSN == nil }),
+        guard barrier == nil, let primary, primary.phase == .ended, lastServedTimeline == nil,
             let node = nodes[primary.node], node.memberID == primary.memberID
         else { return [] }
         return [AckRule(token: primary.token, primary: .init(node: node.name, dataID: node.dataID), members: [], required: 0)]

@@ -1,6 +1,8 @@
 import ClusterModel
 
 /// A precondition of a command that did not hold: the rule and the fact.
+///
+/// - Safety: A released text never changes. It is stored with the request ID, and members of different versions compare their states.
 struct Rejection: Error {
     var rule: String
     var reason: String

@@ -171,7 +171,7 @@ extension ClusterState {
     /// A hook may refuse promotion after promotion, and each takes a timeline. The lineage needs those that served (AG18).
     private mutating func trimTimelines() {
         if timelines.count > Caps.timelines, featureLevel >= FeatureLevel.keptTimelines {
-            let served: [Int] = timelines.indices.filter { timelines[$0].forkLSN != nil }.suffix(Caps.timelines / 2)
+            let served: [Int] = timelines.indices.filter { timelines[$0].hasServed }.suffix(Caps.timelines / 2)
             if let oldest = timelines.indices.first(where: { !served.contains($0) }) { timelines.remove(at: oldest) }
         }
         timelines.keepNewest(Caps.timelines)
@@ -188,7 +188,7 @@ extension ClusterState {
         guard let record = nodes[a.node], record.memberID == a.memberID, record.kind == .data else {
             throw Rejection("D26", "node \"\(a.node)\" is not a registered data node")
         }
-        let hasNeverServed = !timelines.contains { $0.forkLSN != nil }
+        let hasNeverServed = lastServedTimeline == nil
         let isAccepted = barrier?.accepted == a.node && barrier?.open.isEmpty == true
         guard barrier == nil || isAccepted else {
             throw Rejection("D68", "after the restore not every former node is accounted for, or another one was accepted")

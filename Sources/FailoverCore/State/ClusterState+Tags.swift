@@ -27,9 +27,7 @@ extension ClusterState {
     // MARK: Taking over
 
     /// SE5: a node that may not take over is still the way on for what it served last, when nobody else has everything.
-    package func isBarred(_ node: NodeRecord) -> Bool { node.tags.nofailover && lastServed != node.name }
-
-    private var lastServed: NodeName? { timelines.last { $0.forkLSN != nil }?.node }
+    package func isBarred(_ node: NodeRecord) -> Bool { node.tags.nofailover && lastServedTimeline?.node != node.name }
 
     /// Whether another node than the present primary and `node` may take over.
     package func hasSuccessor(besides node: NodeName?) -> Bool {

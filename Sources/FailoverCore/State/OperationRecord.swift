@@ -173,6 +173,9 @@ package struct TimelineRecord: Sendable, Codable, Hashable {
         self.reason = reason
         self.at = at
     }
+
+    /// Its promotion was recorded, so it may have accepted writes.
+    package var hasServed: Bool { forkLSN != nil }
 }
 
 /// PR4, SE11: what a failover may have lost, and from what that was concluded.

@@ -145,7 +145,7 @@ struct UpgradeDriver: Sendable {
         let state: ClusterState = context.state
         guard state.lastToken != upgrade.token else { return true }
         guard state.operation?.phase == .pledge, state.primary?.released != nil,
-            let served = state.timelines.last(where: { $0.forkLSN != nil }), served.token == upgrade.token
+            let served = state.lastServedTimeline, served.token == upgrade.token
         else { return false }
         return ([upgrade.primary] + upgrade.replicas).allSatisfy { node in
             guard let report = context.fresh(node), let guardState = report.guardStatus?.state else { return false }

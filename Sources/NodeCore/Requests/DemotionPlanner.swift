@@ -21,7 +21,7 @@ struct DemotionPlanner: RequestPlanner {
             review.ask("no_operation_in_progress", false, or: "a rotation of secrets is unfinished", "run `pgbastion secrets rotate`")
         }
         // Safety: a node whose promotion was abandoned may lack commits that the primary before it has acknowledged.
-        if let last = state.primary, last.phase == .ended, state.timelines.last(where: { $0.token == last.token })?.forkLSN == nil {
+        if let last = state.primary, last.phase == .ended, state.timelines.last(where: { $0.token == last.token })?.hasServed != true {
             review.ask(
                 "one_primary", false, or: "the promotion of \"\(last.node)\" was abandoned, so the end of this cluster's WAL is unknown",
                 "run `pgbastion failover`, then demote the cluster")

@@ -73,7 +73,7 @@ struct ClusterViewBuilder {
             if upgrade.result == .running, v.operation == nil { v.operation = upgrade } else { v.recentOperations.append(upgrade) }
         }
         v.directives = state.directives.map(directiveView)
-        v.history = state.timelines.filter { $0.forkLSN != nil }.map {
+        v.history = state.timelines.filter(\.hasServed).map {
             var entry = TimelineView(
                 timeline: $0.timeline, forkLSN: $0.forkLSN, reason: $0.reason, at: WallTime.text(milliseconds: $0.at), node: $0.node)
             entry.parent = $0.parent.rawValue > 0 && $0.parent < $0.timeline ? $0.parent : nil
