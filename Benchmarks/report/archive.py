@@ -39,4 +39,4 @@ def measure(context):
         row("full verification, MB of state for a second of processor time", "", rate),
     ]
     plot = curve("state", "Time of a backup against the size of the state", "MiB of state", "seconds", points, logarithmic=True)
-    return {"rows": rows, "method": METHOD, "plots": [plot]}
+    return {"rows": rows, "method": METHOD, "plots": [plot], "rounds": 1}

@@ -10,12 +10,12 @@ from figures import row
 from processes import Failure
 
 TITLE = "Noise"
-SECONDS = 900
+SECONDS = 3600
 # Machines are made of namespaces.
 KEEPS_USER = True
 # The lease of new clusters, and a shorter one that says how much room there is.
 LEASES = {"3 s": 3000, "2.5 s": 2500}
-METHOD = """Three machines in network namespaces run under load for {minutes} minutes. 20 % of their packets are lost and the rest delayed
+METHOD = """Three machines in network namespaces run under load for {minutes} minutes a round. 20 % of their packets are lost and the rest delayed
 by up to 100 ms, a process is stopped for 1 s every few seconds, and two busy loops run per CPU. Both clusters run at the same time. Every
 failover and every demotion of a writable server is counted."""
 
@@ -24,22 +24,32 @@ def measure(context):
     if os.geteuid() != 0:
         raise Failure("machines are made of namespaces: run it as root")
     minutes = 0.5 if context.is_quick else 10
+    rounds = [measure_round(context, minutes=minutes, seed=seed) for seed in range(1, context.rounds + 1)]
+    rows = []
+    for name in LEASES:
+        limit = 0 if name == "3 s" else None
+        events = sum(found[name]["events"] for found in rounds)
+        rows.append(row(f"failovers and demotions in all rounds, lease of {name}", "", events, None, limit, 0))
+        rows.append(row(f"longest write downtime, lease of {name}, s", "", [found[name]["pause"] for found in rounds]))
+    return {"rows": rows, "method": METHOD.format(minutes=minutes)}
+
+
+def measure_round(context, minutes, seed):
+    """The result of each cluster, by its lease."""
     test = pathlib.Path(__file__).resolve().parent.parent.parent / "Tests/Chaos/noise.py"
+    options = ["--minutes", str(minutes), "--loops", str(2 // len(LEASES)), "--seed", str(seed), "--to-the-end"]
     runs = {
         name: subprocess.Popen(
-            [sys.executable, test, "--minutes", str(minutes), "--lease", str(lease), "--loops", str(2 // len(LEASES)), "--seed", "1", "--to-the-end"],
+            [sys.executable, test, "--lease", str(lease), *options],
             env={**os.environ, "PGBASTION_BINARY": str(context.program), "LAB_INVARIANTS": "off"}, stdout=subprocess.PIPE, text=True)
         for name, lease in LEASES.items()}
-    rows = []
+    results = {}
     for name, process in runs.items():
-        told = process.communicate()[0].splitlines()
-        for line in told[:-1]:
-            context.say(f"lease of {name}: {line}")
+        lines = process.communicate()[0].splitlines()
+        for line in lines[:-1]:
+            context.say(f"round {seed}, lease of {name}: {line}")
         try:
-            found = json.loads(told[-1])
+            results[name] = json.loads(lines[-1])
         except (IndexError, ValueError):
-            raise Failure(f"the cluster with a lease of {name} did not come to its end") from None
-        limit = 0 if name == "3 s" else None
-        rows.append(row(f"failovers and demotions, lease of {name}", "", found["events"], None, limit, 0))
-        rows.append(row(f"longest time without a row, lease of {name}, s", "", found["pause"]))
-    return {"rows": rows, "method": METHOD.format(minutes=minutes)}
+            raise Failure(f"the run with a lease of {name} did not finish") from None
+    return results
