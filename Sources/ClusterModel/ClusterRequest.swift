@@ -73,7 +73,7 @@ package struct RequestMetadata: Sendable, Codable, Hashable {
     package var requestID: RequestID
     /// The same key within 7 days returns the first outcome (Q10).
     package var idempotencyKey: RequestID?
-    /// `uid 0 over unix socket`, `token admin from 127.0.0.1`, ...
+    /// `uid 0 (root) over unix socket`, `token admin from 127.0.0.1`, ...
     package var actor: String
     /// Why, in the words of whoever asked (`--reason`): kept in the audit log and the event.
     package var reason: String?

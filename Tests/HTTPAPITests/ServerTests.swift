@@ -50,8 +50,17 @@ import Testing
             #expect(answer.requestID == "abc123")
             _ = try await client.invoke(try call("failover", #"{"to":"node2"}"#, key: "k1"))
             #expect(await gateway.submissions.first?.metadata.idempotencyKey?.rawValue == "k1")
-            #expect(await gateway.submissions.first?.metadata.actor == "uid \(getuid()) over unix socket")
+            let userName = String(cString: try #require(getpwuid(getuid())).pointee.pw_name)
+            #expect(await gateway.submissions.first?.metadata.actor == "uid \(getuid()) (\(userName)) over unix socket")
         }
+    }
+
+    @Test func `the audit log names the local user, and accepts a sudo user only from root`() {
+        func shown(uid: UInt32, sudo: String? = nil) -> String { APIRequest.Peer.unixSocket(PeerCredentials(user: uid)).actor(sudo) }
+        #expect(shown(uid: 0) == "uid 0 (root) over unix socket")
+        #expect(shown(uid: 0, sudo: "alice") == "uid 0 (sudo alice) over unix socket")
+        #expect(shown(uid: 65534, sudo: "alice") == "uid 65534 (nobody) over unix socket")
+        #expect(shown(uid: 3_999_999_999) == "uid 3999999999 over unix socket")
     }
 
     @Test func `a client over TCP sends its token, and a rejected one is exit 4 naming the source`() async throws {

@@ -19,6 +19,21 @@ package struct PeerCredentials: Sendable, Hashable {
         }
     }
 
+    /// The user's name in `/etc/passwd`. NSS is not consulted, because an unreachable directory server would block the daemon's threads.
+    var localName: String? {
+        guard let file = fopen("/etc/passwd", "re") else { return nil }
+        defer { fclose(file) }
+        return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 4096) { buffer in
+            guard let storage = buffer.baseAddress else { return nil }
+            var entry: passwd = passwd()
+            var found: UnsafeMutablePointer<passwd>?
+            while fgetpwent_r(file, &entry, storage, buffer.count, &found) == 0 {
+                if entry.pw_uid == user { return String(cString: entry.pw_name) }
+            }
+            return nil
+        }
+    }
+
     /// `struct ucred` of unix(7), which Glibc's module does not show.
     private struct KernelAnswer: Sendable {
         var process: Int32 = 0
@@ -28,17 +43,17 @@ package struct PeerCredentials: Sendable, Hashable {
 }
 
 extension APIRequest.Peer {
-    /// For the audit log: `uid 0 (sudo alice) over unix socket`.
+    /// For the audit log: `uid 1001 (bob) over unix socket`, `uid 0 (sudo alice) over unix socket`.
     ///
     /// - Parameter sudoUser: What the client says who called `sudo`; believed of root only, who could say anything anyway.
-    func actor(_ sudoUser: String?) -> String {
+    package func actor(_ sudoUser: String?) -> String {
         switch self {
         case .address(let address): return address
         case .unixSocket(nil): return "unix socket"
         case .unixSocket(let credentials?):
             let person = sudoUser.flatMap { RequestID($0) }.flatMap { $0.rawValue.utf8.count <= 64 ? $0.rawValue : nil }
-            let note = credentials.user == 0 ? person.map { " (sudo \($0))" } ?? "" : ""
-            return "uid \(credentials.user)\(note) over unix socket"
+            let name: String? = (credentials.user == 0 ? person.map { "sudo \($0)" } : nil) ?? credentials.localName
+            return "uid \(credentials.user)\(name.map { " (\($0))" } ?? "") over unix socket"
         }
     }
 }
