@@ -1,12 +1,13 @@
 """Outages, as a client sees them: each product loses, crashes, freezes and hands over its primary."""
 
+import collections
 import itertools
 import math
 import time
 
 from autofailover import AutoFailover
 from figures import row, summary
-from patroni import Patroni, SynchronousPatroni
+from patroni import Patroni, SynchronousPatroni, version
 from pgbastion import Pgbastion
 from processes import Failure, together
 from Lab.wire import SQLError
@@ -16,9 +17,9 @@ TITLE = "Write downtime and client errors"
 SECONDS = 2400
 METHOD = """A client commits a row every 5 ms through a surviving node and reconnects at once after an error. Write downtime is its longest
 time between two acknowledged rows. Patroni's clients use HAProxy, or list all hosts in the connection string, as pg_auto_failover's do.
-Patroni replicates asynchronously by default; "synchronous" has `synchronous_mode` and HAProxy, and is the one to compare lost rows with. A
-lost node loses all its processes at once; a frozen server has all its processes stopped. "Not in time" means not within {lose} s of a loss,
-or {freeze} s of a freeze."""
+Patroni {patroni} replicates asynchronously by default; "synchronous" has `synchronous_mode` and HAProxy, and is the one to compare lost
+rows with. A lost node loses all its processes at once; a frozen server has all its processes stopped, and resumes after the failover. "Not
+in time" means not within {lose} s of a loss, or {freeze} s of a freeze. Lost rows are summed over all rounds and both settings."""
 TIGHTENED = "Tightened settings"
 # pgbastion's lease is 1 s; Patroni has the least that its documentation allows (`ttl` 20, `loop_wait` 1, `retry_timeout` 3);
 # pg_auto_failover's monitor looks every second and gives a node up after 3 s.
@@ -51,7 +52,8 @@ def measure(context):
         plain.at_once("freeze")
         plain.in_turn("switch")
         plain.in_turn("restart", subjects[:1])
-    found = {"rows": plain.rows(LIMITS), "method": METHOD.format(**patience), "plots": [plain.plot()]}
+    method = METHOD.format(**patience, patroni=version() if context.has_rivals else "")
+    found = {"rows": plain.rows(LIMITS), "method": method, "plots": [plain.plot()]}
     if not context.is_quick:
         for subject in subjects:
             subject.tighten()
@@ -71,7 +73,9 @@ class Series:
 
     def __init__(self, context, subjects, patience):
         self.context, self.subjects, self.patience = context, subjects, patience
-        self.gaps, self.failed, self.lost = {}, {}, {}
+        self.gaps, self.failed = {}, {}
+        # By whether the event was a freeze, after which the old primary comes back writable.
+        self.lost = {False: collections.Counter(), True: collections.Counter()}
 
     def at_once(self, event):
         """All products wait for timeouts: then they can do so at the same time."""
@@ -92,15 +96,15 @@ class Series:
     def _note(self, event, outages):
         for outage in outages:
             for way, gap in outage.gaps.items():
-                self.lost[way] = self.lost.get(way, 0) + outage.lost.get(way, 0)
+                self.lost[event == "freeze"][way] += outage.lost.get(way, 0)
                 self.gaps.setdefault(event, {}).setdefault(way, []).append(gap)
                 self.failed.setdefault(event, {}).setdefault(way, []).append(outage.failed[way])
         seen = ", ".join(f"{way} {gap:.2f}" for outage in outages for way, gap in outage.gaps.items())
         self.context.say(f"{EVENTS[event]}: {seen}")
 
     def count(self, other):
-        for way, lost in other.lost.items():
-            self.lost[way] = self.lost.get(way, 0) + lost
+        for is_freeze, lost in other.lost.items():
+            self.lost[is_freeze].update(lost)
 
     def rows(self, limits):
         found = []
@@ -114,7 +118,10 @@ class Series:
         for event, limits in (("switch", (None, 0)), ("restart", (0, 0))):
             ways = self.failed.get(event, {})
             found.append(row(f"{EVENTS[event]}, failed statements", "", ways.get("pgbastion", []), without_ours(ways), *limits))
-        return [*found, row("acknowledged rows lost, in all events", "", self.lost.get("pgbastion", []), without_ours(self.lost), 0, 0)]
+        for is_freeze, label in ((False, "after node losses, crashes and switchovers"), (True, "after freezes")):
+            ways = self.lost[is_freeze]
+            found.append(row(f"acknowledged rows lost {label}", "", ways.get("pgbastion", []), without_ours(ways), 0, 0))
+        return found
 
     def plot(self):
         groups = {EVENTS[event]: {way: summary(gaps) for way, gaps in ways.items()} for event, ways in self.gaps.items() if event != "restart"}
