@@ -16,7 +16,7 @@ import Testing
         ("postgresql: {local_parameters: {max_connections: 200}}", "move it to postgresql.parameters"),
         ("postgresql: {local_parameters: {fsync: off}}", "belongs to pgbastion"),
         ("postgresql: {parameters: {listen_addresses: a}}", "use the key postgresql.listen_addresses"),
-        ("postgresql: {parameters: {wal_level: minimal}}", "no replica can follow"),
+        ("postgresql: {parameters: {wal_level: minimal}}", "replication and base backups are impossible"),
         ("postgresql: {parameters: {jit: on, JIT: off}}", "given twice"), ("postgresql: {parameters: {a-b: 1}}", "not the name"),
         ("postgresql: {parameters: [jit]}", "must hold"), ("postgresql: {parameters: {jit: [on]}}", "single value"),
         ("postgresql: {initdb: [--pgdata=/other]}", "allowed:"), ("postgresql: {initdb: [--no-sync]}", "allowed:"),

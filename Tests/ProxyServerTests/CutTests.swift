@@ -182,7 +182,7 @@ import Testing
                 let error = try await client.end()
                 #expect(error["C"] == "08007")
                 #expect(error["M"] == "terminating connection: the primary has changed")
-                #expect(error["H"]?.contains("may or may not have been carried out") == true)
+                #expect(error["H"]?.contains("may or may not have been executed") == true)
             }
         }
     }

@@ -64,7 +64,7 @@ extension ScenarioTests {
             let after = sandbox.layout.nodes.map { sandbox.postmasterPID($0) }
             try hold(zip(before, after).allSatisfy { $0 != $1 }, "a server was not restarted: \(before), \(after)")
             let again = ClientProgram.run("node restart --pending --yes", on: node, of: sandbox)
-            try hold(again.status == 0 && again.output.contains("no setting waits"), "\(again)")
+            try hold(again.status == 0 && again.output.contains("no setting has a pending restart"), "\(again)")
             try hold(Shell.text(told).contains("node3 on_restart replica sandbox"), Shell.text(told))
         }
 

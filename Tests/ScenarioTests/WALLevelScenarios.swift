@@ -29,7 +29,7 @@ extension ScenarioTests {
             // Members tell each other within seconds what their programs can read.
             try await sandbox.wait("wal_level to be taken", seconds: 20) { run("pgconfig set wal_level=logical --yes").status == 0 }
             let minimal = run("pgconfig set wal_level=minimal --yes")
-            try hold(minimal.status == 65 && minimal.errors.contains("no replica can follow"), "\(minimal)")
+            try hold(minimal.status == 65 && minimal.errors.contains("replication and base backups are impossible"), "\(minimal)")
             try await sandbox.wait("both to wait for a restart", seconds: 15) {
                 run("pgconfig pending-restart -o name").output.split(separator: "\n").count == 2
             }
