@@ -62,7 +62,7 @@ import Testing
         #expect(PostgresParameterRules.problem(with: "many", of: "max_connections") != nil)
         #expect(PostgresParameterRules.problem(with: "300", of: "max_connections") == nil)
         #expect(PostgresParameterRules.problem(with: "logical", of: "wal_level") == nil)
-        #expect(PostgresParameterRules.problem(with: "minimal", of: "wal_level")?.contains("no replica can follow") == true)
+        #expect(PostgresParameterRules.problem(with: "minimal", of: "wal_level")?.contains("backups are impossible") == true)
         #expect(PostgresParameterRules.problem(with: "2", of: "wal_level") == "the value must be `replica` or `logical`")
     }
 }

@@ -25,7 +25,7 @@ import Testing
     @Test func `a node that follows itself is refused, a contradiction is pointed out`() throws {
         #expect(errors(file("replicatefrom: node1")).first?.contains("names this node") == true)
         let warnings = try loaded(file("nofailover: false, failover_priority: 0")).warnings.map(\.description)
-        #expect(warnings.contains { $0.contains("nofailover counts") })
+        #expect(warnings.contains { $0.contains("nofailover takes precedence") })
         #expect(try loaded(file("nofailover: true, failover_priority: 0")).warnings.allSatisfy { !$0.description.contains("contradict") })
     }
 

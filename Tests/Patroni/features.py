@@ -296,7 +296,7 @@ def is_refused_as_standby(node):
     try:
         node.through("SELECT 1")
     except (OSError, SQLError) as error:
-        return "follows another one" in str(error)
+        return "is a standby cluster" in str(error)
     return False
 
 

@@ -147,7 +147,7 @@ extension ScenarioTests {
             try hold(slots == ["green"], "the slot on the old cluster is not in use")
             let read = try SimpleQuery.column("SELECT pg_is_in_recovery()", on: new.clientConnection(node, replica: true))
             try hold(read == ["t"], "the replica port")
-            try hold(refusal(new, node).contains("follows another one"), "the primary port: \(refusal(new, node))")
+            try hold(refusal(new, node).contains("is a standby cluster"), "the primary port: \(refusal(new, node))")
             for operation in ["failover", "switchover"] {
                 let refused = try await new.call(operation, through: node)
                 try hold(!refused.ok && refused.text.contains("standby promote"), refused.text)
