@@ -37,7 +37,7 @@ import Testing
     @Test func `a member without an address, a wrong name, another cluster and an answer nobody understands are doubts`() throws {
         #expect(doubts([try answer("node2")]).first?.contains("node \"node3\"") == true)
         let misled = doubts([try answer("node2", from: "node3"), try answer("node3", port: 8301)])
-        #expect(misled.count == 1 && misled[0].contains("answers node \"node3\""), "\(misled)")
+        #expect(misled.count == 1 && misled[0].contains("is used by node \"node3\""), "\(misled)")
         let moved = doubts([try answer("node2", from: "node2", cluster: ClusterID(rawValue: 78)), try answer("node3", port: 8301)])
         #expect(moved.count == 1 && moved[0].contains("another cluster"), "\(moved)")
         let hung = doubts([try answer("node2", doubt: "no answer within 5 s"), try answer("node3", port: 8301)])

@@ -43,7 +43,7 @@ import Waiting
         strange.instant = SystemClock.now()
         strange.version = 99
         #expect(rejection(bench, .hello(strange))?.contains("version") == true)
-        #expect(rejection(bench, .order(.ping))?.contains("hello") == true)
+        #expect(rejection(bench, .order(.ping))?.contains("handshake") == true)
     }
 
     @Test func `one daemon at a time, the newer replaces the older`() throws {

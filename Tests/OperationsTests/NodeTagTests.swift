@@ -87,6 +87,6 @@ import Testing
         let gateway = tagged
         await gateway.update { $0.nodes[2].upstream = $0.primary?.name }
         let answer = try await run("doctor", #"{"categories":["replication"]}"#, on: gateway)
-        #expect(String(decoding: answer.envelope, as: UTF8.self).contains("node3 is to follow node2 and follows node1"))
+        #expect(String(decoding: answer.envelope, as: UTF8.self).contains("node3 should follow node2 but follows node1"))
     }
 }
