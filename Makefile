@@ -35,9 +35,10 @@ COMPILE = env GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=6710886
 SYMBOLS ?= none
 DEBUG_BUILD = $(COMPILE) -debug-info-format $(SYMBOLS)
 
-# To build the program and its packages, and what the tests need besides.
-BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev pkg-config zlib1g-dev binutils debhelper xz-utils
-PACKAGES = $(BUILD_PACKAGES) postgresql postgresql-contrib pgbackrest \
+# To build the program, to package it, and what the tests need besides.
+BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev pkg-config zlib1g-dev binutils
+PACKAGING_PACKAGES = debhelper xz-utils
+PACKAGES = $(BUILD_PACKAGES) $(PACKAGING_PACKAGES) postgresql postgresql-contrib pgbackrest spin \
 	jq curl procps iproute2 iputils-ping tcpdump util-linux openssl \
 	zsh fish groff-base prometheus chromium python3 python3-venv openssh-server openssh-client netcat-openbsd iptables \
 	lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg \
@@ -59,25 +60,28 @@ RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -
 
 .PHONY: help begin setup build program tests demo test lint format docs simulate mutations fuzz bench bench-report bench-backup bench-cli conformance runbooks guide chaos install clean \
 	test-program test-parts test-scenarios deb tarball test-deb test-upgrade-from test-postgres test-slots test-clients test-recovery lab-package \
-	test-migration test-major-upgrade lab-servers
+	test-migration test-major-upgrade lab-servers check test-source model test-disturbances
 
 help:
 	@echo "make setup      install the Debian packages that are missing"
 	@echo "make build      build everything, tests included (debug)"
 	@echo "make program    build what \`make install\` installs and what the tests run: $(PROGRAM)"
 	@echo "make tests      build the tests of \`make test\`, from the same objects"
+	@echo "make check      the quick loop: lint of the changed files, the pure targets' tests, 50 seeds; TESTS=\"GuardTests\" selects others"
 	@echo "make test       setup, build, every test"
 	@echo "make demo       a three-node cluster on this machine, shown step by step"
 	@echo "make lint       swift format, ruff, mypy and shellcheck on new files; make format formats Swift"
 	@echo "make docs       regenerate the reference, manual pages and completions"
 	@echo "make simulate   whole clusters under faults: SEEDS=5000, or SEED=n for one"
 	@echo "make mutations  deliberate safety bugs, each of which the simulator must catch: FILTER=regex, SEEDS=5000, RECORD=1"
+	@echo "make model      model-check lease, suspension, pledges and promotion with spin, and find the planted bugs"
 	@echo "make fuzz       damaged input, FUZZ_ROUNDS=200000 per test"
 	@echo "make bench-report  pgbastion beside Patroni, etcd, HAProxy, PgBouncer and pg_auto_failover; writes docs/performance.md: SECTIONS=\"consensus\", ROUNDS=3"
 	@echo "make bench      the benchmarks; make bench-backup: backups beside cp and tar; make bench-cli: the client"
 	@echo "make guide      compatibility: every bash block of ../shared/operations-guide.md, if that file exists (as root)"
 	@echo "make chaos      random faults on three machines under load, each healed within a minute: MINUTES=10, SEED=n (as root)"
 	@echo "make test-recovery  disaster recovery on machines with the package: SEQUENCES=100, SEED=n, FILTER=regex (as root)"
+	@echo "make test-disturbances  the primary rides out short disturbances, on machines with the package: TIMES=20, FILTER=regex (as root)"
 	@echo "make test-migration  from real Patroni to pgbastion and back, under write load: FILTER=regex, PATRONI=4.1.5 (as root)"
 	@echo "make test-postgres  adapter tests and a cluster lifecycle for each PostgreSQL: VERSIONS=\"14 15 16 17 18\""
 	@echo "make test-major-upgrade  pg_upgrade of a cluster under load, with rollbacks and kills: UPGRADES=\"14:18 15:17\", MEGABYTES=1024, PARTS=\"kills lab\""
@@ -150,16 +154,20 @@ RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) 
 # Servers and clusters mostly wait. So the tests are compiled beside the groups that need the program alone, and the scenarios, a third of
 # the time, run beside everything else; what only computes gives way.
 test test-program test-parts test-scenarios: export PGBASTION_BINARY = $(CURDIR)/$(PROGRAM)
-test: begin setup program
+test: begin setup test-source program
 	@Tests/beside.sh "chrt --idle 0 $(MAKE) --no-print-directory tests" "$(MAKE) --no-print-directory test-program"
 	@Tests/beside.sh "$(MAKE) --no-print-directory test-parts" "$(MAKE) --no-print-directory test-scenarios"
 	@Tests/run.sh --end
 
-test-program: lab-package
+# What needs no build fails first.
+test-source:
 	@Tests/run.sh "lint" $(MAKE) --no-print-directory lint
 	@SWIFT="$(SWIFT)" Tests/run.sh "the lint script rejects bad files" Tests/Lint/test_lint.py
 	@Tests/run.sh "stored and wire formats match the version" Tests/Formats/formats.py
 	@Tests/run.sh "the mutation patches apply" Tests/Mutations/mutations.py --check
+
+test-program: lab-package
+	@Tests/run.sh "the model of the protocol" nice -n 10 Tests/Model/check.sh
 	@Tests/run.sh "a cluster's lifecycle with PostgreSQL 15 and $(lastword $(VERSIONS))" \
 		Tests/Postgres/versions.py --short $(PROGRAM) 15 $(lastword $(VERSIONS))
 	@SWITCHOVERS=3 KILLS=1 Tests/run.sh "logical replication consumers with PostgreSQL 15 and $(lastword $(VERSIONS))" \
@@ -206,6 +214,11 @@ test-recovery: setup program
 		micromamba create -q -y -p $(CURDIR)/.build/minio --override-channels -c conda-forge minio-server
 	@$(MAKE) --no-print-directory lab-package lab-servers
 	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
+
+TIMES ?= 20
+test-disturbances: setup program
+	@$(MAKE) --no-print-directory lab-package
+	@Tests/run.sh "disturbances" $(subst env PATH,env DISTURBANCE_ROUNDS=$(TIMES) PATH,$(RUN_RECOVERY)) --jobs 2 '^disturbances\..*$(FILTER)'
 
 # One lab at a time: the tests measure how long commits pause.
 test-migration: setup program $(PATRONI:%=.build/patroni-%)
@@ -269,9 +282,19 @@ DEMO = .build
 DEMO_BUILD = $(DEBUG_BUILD)
 endif
 
+demo: PACKAGES = $(BUILD_PACKAGES) postgresql
 demo: setup
 	$(DEMO_BUILD) --product pgbastion
 	$(DEMO)/debug/pgbastion sandbox demo
+
+TESTS ?= ClusterModelTests RaftCoreTests FailoverCoreTests NodeCoreTests DataCoreTests AccessRulesTests TidyTests
+CHECK_BUILD = .build/check
+check: PACKAGES = $(BUILD_PACKAGES) python3-venv
+check: setup
+	SWIFT="$(SWIFT)" Tests/Lint/lint.py --changed
+	PGBASTION_TARGETS="$(TESTS) Simulate" $(DEBUG_BUILD) --scratch-path $(CHECK_BUILD) --build-tests
+	$(CHECK_BUILD)/debug/pgbastionPackageTests.xctest --testing-library swift-testing --verbosity -1
+	Tests/simulate.sh $(CHECK_BUILD)/debug/pgbastion-simulate 50
 
 lint:
 	SWIFT="$(SWIFT)" Tests/Lint/lint.py
@@ -304,6 +327,10 @@ simulate: setup
 
 mutations:
 	SWIFT="$(SWIFT)" Tests/Mutations/mutations.py --seeds $(SEEDS) $(if $(RECORD),--record) '$(FILTER)'
+
+model: PACKAGES = spin gcc libc6-dev
+model: setup
+	Tests/Model/check.sh
 
 fuzz: build
 	PGBASTION_FUZZ_ROUNDS=$(FUZZ_ROUNDS) $(SWIFT) test --skip-build --filter Fuzz
@@ -343,7 +370,7 @@ bench-cli: setup program
 	bash Benchmarks/cli.sh $(PROGRAM)
 
 # Both take the program that was built, and compile nothing.
-deb: PACKAGES = $(BUILD_PACKAGES)
+deb: PACKAGES = $(BUILD_PACKAGES) $(PACKAGING_PACKAGES)
 deb: setup program
 	@packaging/deb.sh $(INSTALL_BUILD) $(PACKAGE_VERSION) $(RESULTS)
 

@@ -6,8 +6,8 @@ program=$1
 seeds=$2
 
 # In batches, so that a crash costs few seeds and no processor idles at the end.
-for ((first = 1; first <= seeds; first += 50)); do
-    echo "$first" "$((first + 49 < seeds ? first + 49 : seeds))"
+for ((first = 1; first <= seeds; first += 25)); do
+    echo "$first" "$((first + 24 < seeds ? first + 24 : seeds))"
 done | { xargs -L 1 -P "$(nproc)" "$program" || true; } | awk -v seeds="$seeds" '
     $1 == "seed" {
         if (++count % 500 == 0) print count " of " seeds " seeds"

@@ -59,12 +59,22 @@ def install_tools() -> None:
     stamp.write_text(expected)
 
 
-def linter_runs(root: Path) -> Iterator[tuple[list[str], list[str]]]:
+def changed_files(root: Path) -> set[str]:
+    """What differs from the upstream branch, or from the last commit if there is none, including untracked files."""
+
+    def git(*arguments: str, check: bool = True) -> str:
+        return subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=check, timeout=TIMEOUT_SECONDS).stdout
+
+    base = git("merge-base", "HEAD", "@{upstream}", check=False).strip() or "HEAD"
+    return set((git("diff", "--name-only", "--relative", "-z", base) + git("ls-files", "--others", "--exclude-standard", "-z")).split("\0"))
+
+
+def linter_runs(root: Path, only: set[str] | None) -> Iterator[tuple[list[str], list[str]]]:
     """Yields each linter's command line and the files to give it."""
     exempt = set((HERE / "baseline.txt").read_text().splitlines())
     files: dict[str, list[str]] = {language: [] for language in LANGUAGE_BY_SUFFIX.values()}
     for path in source_files(root):
-        if str(path) not in exempt and (language := language_of(root / path)):
+        if str(path) not in exempt and (only is None or str(path) in only) and (language := language_of(root / path)):
             files[language].append(str(path))
 
     swift = os.environ.get("SWIFT", "swift")
@@ -81,13 +91,15 @@ def linter_runs(root: Path) -> Iterator[tuple[list[str], list[str]]]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("root", nargs="?", type=Path, default=REPOSITORY, help="source tree to lint (default: this repository)")
-    root = parser.parse_args().root.resolve()
+    parser.add_argument("--changed", action="store_true", help="only files that differ from the upstream branch, or else from HEAD")
+    arguments = parser.parse_args()
+    root = arguments.root.resolve()
     if not root.is_dir():
         parser.error(f"{root} is not a directory")
     failed = False
     try:
         install_tools()
-        for command, files in linter_runs(root):
+        for command, files in linter_runs(root, only=changed_files(root) if arguments.changed else None):
             if files:
                 status = subprocess.run([*command, "--", *files], cwd=root, timeout=TIMEOUT_SECONDS).returncode
                 print(f"lint: {Path(command[0]).name} {'FAILED' if status else 'passed'}, files checked: {len(files)}", flush=True)
