@@ -49,6 +49,21 @@ static int has_executable(pid_t pid, const pgb_sweep_request *request) {
     return strcmp(name, "postgres") == 0 || (request->program != NULL && strcmp(name, request->program) == 0);
 }
 
+// A process with SIGSTOP pending runs none of its own code any more, even if it waits for a disk or a processor before it stops.
+static int is_stopped(pid_t pid) {
+    char state;
+    pid_t parent;
+    if (!read_stat(pid, &state, &parent) || state == 'T') return 1;
+    char path[64], line[256];
+    snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
+    FILE *file = fopen(path, "re");
+    if (file == NULL) return 0;
+    unsigned long long pending = 0;
+    while (fgets(line, sizeof line, file) != NULL && sscanf(line, "ShdPnd: %llx", &pending) != 1) continue;
+    fclose(file);
+    return (pending >> (SIGSTOP - 1)) & 1;
+}
+
 static int belongs(pid_t pid, const pgb_sweep_request *request) {
     if (pid == request->postmaster && request->spare_postmaster) return 0;
     char state;
@@ -85,7 +100,8 @@ static void signal_children(const pgb_sweep_request *request) {
 }
 
 int pgb_sweep(const pgb_sweep_request *request) {
-    if (request->postmaster > 0 && request->signal != 0) signal_children(request);
+    int suspends = request->signal == SIGSTOP;
+    if (request->postmaster > 0 && request->signal != 0 && !suspends) signal_children(request);
     DIR *processes = opendir("/proc");
     if (processes == NULL) return -1;
     pid_t self = getpid();
@@ -93,7 +109,7 @@ int pgb_sweep(const pgb_sweep_request *request) {
     for (struct dirent *entry; (entry = readdir(processes)) != NULL;) {
         if (entry->d_name[0] < '0' || entry->d_name[0] > '9') continue;
         pid_t pid = (pid_t)atoi(entry->d_name);
-        if (pid == self || !belongs(pid, request)) continue;
+        if (pid == self || !belongs(pid, request) || (suspends && is_stopped(pid))) continue;
         count++;
         if (request->signal != 0) signal_if_ours(pid, request);
     }

@@ -140,7 +140,7 @@ package struct NodeView: Sendable, Codable, Hashable {
     package var postgresPort: Int
     package var kind: NodeKind
     package var role: NodeRole
-    /// `starting running streaming catching_up cloning rewinding stopped fenced failed unreachable`
+    /// `starting running streaming catching_up cloning rewinding stopped suspended fenced failed unreachable`
     package var state: String
     package var standing: String
     package var standingReason: String?

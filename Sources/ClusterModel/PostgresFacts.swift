@@ -110,7 +110,12 @@ package struct StartupFacts: Sendable, Codable, Hashable {
 package enum DataDirectoryState: String, Sendable, Codable, Hashable { case missing, empty, present }
 
 /// Result of the storage probe (DE4-DE6): write and fsync of a small file, on a thread of its own.
-package enum StorageHealth: String, Sendable, Codable, Hashable { case healthy, stalled, full, broken }
+package enum StorageHealth: String, Sendable, Codable, Hashable {
+    case healthy, stalled, full, broken
+
+    /// A disk is reported as stalled once a write has taken this long.
+    package static let stallThreshold: Duration = .seconds(2)
+}
 
 /// What `pg_controldata` prints, as far as decisions need it.
 package struct ControlFile: Sendable, Codable, Hashable {

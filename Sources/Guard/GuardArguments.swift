@@ -16,6 +16,8 @@ package struct GuardArguments: Sendable, Hashable {
     package var idleLimit = Duration.seconds(60)
     /// Told with the greeting, so that it counts for a guard that runs already (D8).
     package var watchdog: WatchdogSettings?
+    /// LE13; also told with the greeting.
+    package var suspensionTimeout: Duration?
 
     package init(
         stateDirectory: String, runDirectory: String, dataDirectory: String, clusterID: ClusterID? = nil,

@@ -125,6 +125,11 @@ package final class GuardClient: Sendable {
         socket.shutDown()
     }
 
+    /// GU5: asks the guard to exit, which stops its server if it has one. `onDisconnect` follows.
+    package func terminate() {
+        if guardPidfd >= 0 { _ = pgb_pidfd_signal(guardPidfd, SIGTERM) }
+    }
+
     /// What the daemon does with a guard that does not answer: kill it and end its server as GU1 does.
     ///
     /// The guard's death makes the kernel send SIGQUIT to the postmaster; what is left after `patience` gets SIGKILL.
@@ -180,7 +185,8 @@ package final class GuardClient: Sendable {
         }
         socket.setReceiveTimeout(seconds: Int(GuardWire.answerLimit.components.seconds))
         let hello = GuardHello(
-            version: GuardWire.version, clusterID: arguments.clusterID, instant: SystemClock.now(), watchdog: arguments.watchdog)
+            version: GuardWire.version, clusterID: arguments.clusterID, instant: SystemClock.now(), watchdog: arguments.watchdog,
+            suspensionTimeoutMilliseconds: arguments.suspensionTimeout?.inMilliseconds)
         guard socket.send(DaemonMessage.hello(hello)), case .packet(let bytes) = socket.receive() else {
             throw BastionError(.unavailable, "the guard did not answer the handshake")
         }

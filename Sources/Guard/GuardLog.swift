@@ -1,4 +1,6 @@
 import CLinux
+import ClusterModel
+import FailoverCore
 import Glibc
 
 /// The guard's log: one line per event on standard error.
@@ -22,6 +24,23 @@ struct GuardLog {
         guard mayWait || !isFile else { return }
         for line in waiting { GuardLog.write(line) }
         waiting = []
+    }
+
+    /// The lines for one change of the guard's status.
+    static func changes(from before: GuardStatus, to status: GuardStatus) -> [(event: String, facts: String)] {
+        let token = "token=\(status.token?.description ?? "none")"
+        var lines: [(event: String, facts: String)] = []
+        if status.isSuspended != before.isSuspended, status.state == .primary {
+            lines.append((status.isSuspended ? "guard.suspended" : "guard.resumed", token))
+        }
+        if status.lastExit?.cause == .fenced, before.lastExit == nil, before.state == .stopping {
+            lines.append(("guard.stop_forced", "reason=\"the fast shutdown did not end in time; the next start runs crash recovery\""))
+        }
+        if status.state != before.state, status.state != .fencing {
+            lines.append(
+                ("guard.state", "state=\(status.state.rawValue) \(token)" + (status.fenceReason.map { " reason=\"\($0)\"" } ?? "")))
+        }
+        return lines
     }
 
     static func write(_ line: String) {

@@ -33,6 +33,7 @@ final class GuardLoop {
     let watchdog = WatchdogKeeper()
     private let shutdown: ShutdownMonitor = ShutdownMonitor()
     private let checksInvariants: Bool = InvariantLog.checksAreEnabled
+    private var wakeAt: ClockStamp?
     private var isRunning = true
     private var isCountingIdleTime = false
 
@@ -102,7 +103,11 @@ final class GuardLoop {
 
     private func handle(_ source: Source) {
         switch source {
-        case .timer: if pgb_timerfd_drain(timer) == 1 { feed(.tick) }
+        case .timer:
+            guard pgb_timerfd_drain(timer) == 1 else { return }
+            // The timer's clock is slewed and the lease's is not, so it can fire early. The core sets an unchanged timer only once.
+            if let wakeAt, wakeAt.raw > SystemClock.now().raw { setTimer(wakeAt) }
+            feed(.tick)
         case .postmaster: postmasterMayHaveEnded()
         case .signals: readSignals()
         case .terminator: if pgb_eventfd_drain(terminator?.descriptor ?? -1) == 1 { feed(.terminate) }
@@ -140,12 +145,7 @@ final class GuardLoop {
         let status = core.status
         tellOfWatchdog(before)
         if status.state == .stopping, before.state != .stopping { shutdown.start() }
-        if status.lastExit?.cause == .fenced, before.lastExit == nil, before.state == .stopping {
-            tell("guard.stop_forced", "reason=\"the fast shutdown did not end in time; the next start runs crash recovery\"")
-        }
-        guard status.state != before.state, status.state != .fencing else { return }
-        let reason = status.fenceReason.map { " reason=\"\($0)\"" } ?? ""
-        tell("guard.state", "state=\(status.state.rawValue) token=\(status.token?.description ?? "none")\(reason)")
+        for (event, facts) in GuardLog.changes(from: before, to: status) { tell(event, facts) }
     }
 
     func tell(_ event: String, _ facts: String) { log.write("\(event) \(facts)", mayWait: !core.status.mayBeWritable) }
@@ -158,13 +158,19 @@ final class GuardLoop {
         case .signalPostmaster(let signal): send(signal)
         case .sweep(let kill):
             pending.append(.sweepResult(processesLeft: processes.sweep(signal: kill ? SIGKILL : 0)))
+        case .suspendProcesses: pending.append(.suspensionResult(running: processes.sweep(signal: SIGSTOP)))
+        case .resumeProcesses: _ = processes.sweep(signal: SIGCONT)
         case .watchdog(let order): watchdog.obey(order)
         case .report(let report): self.report(report)
         case .saveState: GuardFiles.save(core.saved, to: arguments.statePath)
-        case .setTimer(nil): _ = pgb_timerfd_clear(timer)
-        case .setTimer(let instant?): _ = pgb_timerfd_set(timer, instant.since(SystemClock.now()).inNanoseconds)
+        case .setTimer(let instant): setTimer(instant)
         case .exit: isRunning = false
         }
+    }
+
+    private func setTimer(_ instant: ClockStamp?) {
+        wakeAt = instant
+        _ = instant.map { pgb_timerfd_set(timer, $0.since(SystemClock.now()).inNanoseconds) } ?? pgb_timerfd_clear(timer)
     }
 
     private func spawn(_ spec: PostmasterSpec) {
@@ -277,7 +283,10 @@ final class GuardLoop {
                 return drop(&rejected)
             }
             drop(&connection)
-            if case .hello(let hello)? = decode(bytes) { feed(.useWatchdog(hello.watchdog)) }
+            if case .hello(let hello)? = decode(bytes) {
+                feed(.useWatchdog(hello.watchdog))
+                feed(.useSuspension(timeout: hello.suspensionTimeoutMilliseconds.map { .milliseconds($0) }))
+            }
             connection = socket
             _ = pgb_epoll_modify(epoll, socket.descriptor, PGB_EPOLLIN, Source.connection.rawValue)
             let welcome = GuardWelcome(

@@ -24,6 +24,8 @@ struct GuardHello: Sendable, Codable {
     var instant: ClockStamp
     /// How the daemon is configured (D8); nil also from one that knows no watchdog.
     var watchdog: WatchdogSettings?
+    /// LE13; nil from a daemon that knows no suspension.
+    var suspensionTimeoutMilliseconds: Int64?
 }
 
 struct GuardWelcome: Sendable, Codable {

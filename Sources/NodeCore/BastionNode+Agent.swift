@@ -40,7 +40,7 @@ extension BastionNode {
         }
         goOnTakingHold()
         goOnStopping()
-        observe(every: isWatching ? .milliseconds(20) : isSettling ? .milliseconds(100) : .seconds(1))
+        observe(every: isWatching ? .milliseconds(20) : isSettling || isPrimaryStalled ? .milliseconds(100) : .seconds(1))
     }
 
     mutating func callHooks() {
@@ -55,6 +55,9 @@ extension BastionNode {
         guard let operation = state.operation else { return !state.synchronous.isSettled && holdsPrimary }
         return operation.phase != .settle || holdsPrimary
     }
+
+    /// DE4: a failover needs current evidence that this stall lasts, and that another node does not share it.
+    private var isPrimaryStalled: Bool { state.primary.flatMap { reports[$0.node] }?.report.facts?.storage == .stalled }
 
     private var holdsPrimary: Bool { state.primary?.memberID == identity.memberID }
 

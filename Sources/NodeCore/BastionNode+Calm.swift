@@ -14,7 +14,7 @@ extension BastionNode {
     var nextWake: ClockStamp {
         guard isCalm, !evaluation.hasPendingChange else {
             let closely = now.advanced(by: EvaluationScheduler.busyInterval)
-            return (leaseEnds.filter { $0.raw > now.raw } + [closely]).min { $0.raw < $1.raw } ?? closely
+            return leaseEnd.flatMap { $0.raw > now.raw && $0.raw < closely.raw ? $0 : nil } ?? closely
         }
         let election = ticks.deadline(afterTicks: Int64(raft.ticksUntilDue))
         // The virtual address is renewed with each step (VI1).
@@ -25,10 +25,10 @@ extension BastionNode {
         return [thought, election, renewalAt, address].compactMap { $0 }.min { $0.raw < $1.raw } ?? thought
     }
 
-    /// LE8: nobody writes until these have passed, so they are not missed by a moment.
-    private var leaseEnds: [ClockStamp] {
-        guard let ledger, let primary = state.primary, primary.released == nil else { return [] }
-        return [ledger.loss(of: primary.token, state: state), ledger.expiry(of: primary.token, state: state)].compactMap { $0 }
+    /// LE8: nobody writes until this has passed, so it is not missed by a moment.
+    private var leaseEnd: ClockStamp? {
+        guard let ledger, let primary = state.primary, primary.released == nil else { return nil }
+        return ledger.expiry(of: primary.token, state: state)
     }
 
     /// After agent, policy and routing were asked.

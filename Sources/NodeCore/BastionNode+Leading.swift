@@ -20,6 +20,10 @@ extension BastionNode {
             considerPlacement()
         }
         append(decisions.policyRefusalRecord(context: context, state: state, now: now, wallTime: wallTime))
+        // As a policy command, so that it is not proposed again before it is applied.
+        if !proposals.hasPendingPolicyCommand, let record = SuspensionEvents.record(context: context, wallTime: wallTime) {
+            proposeBlockingPolicy(.appendDecision(record), rules: record.rules)
+        }
         append(stateMarks.compare(reports: reports.byNode, identity: identity, state: state, wallTime: wallTime, effects: &effects))
     }
 

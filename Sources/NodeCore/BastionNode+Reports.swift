@@ -12,6 +12,7 @@ extension BastionNode {
         guard state.cluster != nil, identity.kind == .data || raft.role == .leader else { return reportWitness() }
         var own = agent.report(agentContext, version: identity.version)
         own.isStopping = shutdown.isStopping
+        own.isCheckOverdue = stalls.isCheckOverdue(interval: policy.settings.healthInterval, now: now) ? true : nil
         own.fileTags = policy.settings.tags
         own.programLevel = identity.programLevel
         own.provenPeers = provenPeers

@@ -165,7 +165,9 @@ package struct BastionNode: Sendable {
         case .persisted(let number):
             stalls.recordPersisted(through: number)
             raft.persisted(through: number)
-        case .observed(let facts): self.facts = facts
+        case .observed(let facts):
+            self.facts = guardStatus?.discountSuspension(in: facts, now: now) ?? facts
+            stalls.recordCheck(now: now)
         case .guardReported(let report): guardReported(report)
         case .guardLost: guardStatus = nil
         case .addressReported(let status): address?.record(status, effects: &effects)
@@ -209,7 +211,9 @@ package struct BastionNode: Sendable {
     private mutating func guardReported(_ report: GuardReport) {
         // What SQL said of a server that has ended since says nothing of the next one.
         if guardStatus?.postmasterPID != report.status.postmasterPID { facts?.server = nil }
+        SuspensionEvents.log(from: guardStatus, to: report.status, effects: &effects)
         guardStatus = report.status
+        if report.status.isSuspended { facts = facts.map { report.status.discountSuspension(in: $0, now: now) } }
         switch report {
         case .status: break
         case .refused(let rule, let reason, _):

@@ -15,6 +15,9 @@ package enum NodeMeasurement: Sendable, Hashable {
     /// A directive was committed; the word is its type, such as `FENCE`.
     case directivePublished(String)
 
+    /// This node's primary was suspended (LE13).
+    case primarySuspended
+
     /// On a leader: whether the members' digests of the state differ (CS6).
     case digestMismatch(Bool)
 

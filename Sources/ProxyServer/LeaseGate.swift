@@ -7,9 +7,12 @@ package struct LeaseDeadline: Sendable, Hashable, Codable {
     fileprivate var raw: Int64
     /// The suspension count when the guard said so: a machine that slept since has no lease (LE1).
     fileprivate var suspended: Int64
+    /// LE13: for how long the server may wait for a new lease after this one; nil or 0: it is killed.
+    fileprivate var suspensionTimeoutMilliseconds: Int64?
 
     /// - Parameter end: nil without a timed lease.
-    package init(end: ClockStamp?, mayBeWritable: Bool) {
+    package init(end: ClockStamp?, mayBeWritable: Bool, suspensionTimeoutMilliseconds: Int64? = nil) {
+        self.suspensionTimeoutMilliseconds = suspensionTimeoutMilliseconds
         // What a fenced server still had in its sockets is never heard; one without a timed lease is not limited.
         raw = end?.raw ?? (mayBeWritable ? .max : .min)
         suspended = end?.suspended ?? .max
@@ -23,8 +26,13 @@ package struct LeaseDeadline: Sendable, Hashable, Codable {
 final class LeaseGate: Sendable {
     private let deadline = Atomic<Int64>(.max)
     private let suspended = Atomic<Int64>(.max)
+    private let suspensionMilliseconds: Atomic<Int64> = Atomic(0)
+
+    /// For how long a closed gate may open again for the same server.
+    var suspensionTimeout: Duration { .milliseconds(suspensionMilliseconds.load(ordering: .relaxed)) }
 
     func note(_ lease: LeaseDeadline) {
+        suspensionMilliseconds.store(lease.suspensionTimeoutMilliseconds ?? 0, ordering: .relaxed)
         suspended.store(lease.suspended, ordering: .relaxed)
         deadline.store(lease.raw, ordering: .relaxed)
     }

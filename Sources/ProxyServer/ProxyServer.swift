@@ -14,14 +14,17 @@ final class ProxyServer: Sendable {
 
     /// - Parameters:
     ///   - deadline: Whether the lease of this node's primary still runs; asked for each piece of its bytes (PX9).
+    ///   - suspensionTimeout: For how long its bytes are held after that, in case the lease is renewed.
     ///   - observer: Told on event loops, so it must not block.
     init(
-        settings: ProxySettings, deadline: @escaping @Sendable () -> Bool, roles: @escaping RoleDirectory.Source,
+        settings: ProxySettings, deadline: @escaping @Sendable () -> Bool,
+        suspensionTimeout: @escaping @Sendable () -> Duration = { .zero }, roles: @escaping RoleDirectory.Source,
         observer: @escaping @Sendable (ProxyEvent) -> Void
     ) {
         board = RouteBoard(settings: settings)
         let surroundings = SessionSurroundings(
-            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), deadline: deadline, observer: observer)
+            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), deadline: deadline,
+            suspensionTimeout: suspensionTimeout, observer: observer)
         loops = (0..<settings.threads).map { _ in LoopSessions(surroundings: surroundings) }
     }
 

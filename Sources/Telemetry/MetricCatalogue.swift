@@ -38,6 +38,8 @@ package enum MetricCatalogue {
             "health_check_total", .counter, "Local PostgreSQL checks by result.", labels: ["result"],
             known: MetricDefinition.each(["success", "error"])),
         .init("postgres_up", .gauge, "1 while the local PostgreSQL answers."),
+        .init("postgres_suspended", .gauge, "1 while the local primary is suspended because its lease has expired."),
+        .init("suspensions_total", .counter, "Suspensions of the local primary, whether it was then resumed or killed."),
         .init("postgres_readiness_problems", .gauge, "Problems that would fail the next session, reload, restart or promotion here."),
         .init("postgres_settings_differing", .gauge, "Settings that differ from the primary's and would change behavior after a failover."),
         .init("postgres_is_primary", .gauge, "1 while the local PostgreSQL is primary and holds the lease."),

@@ -25,11 +25,11 @@ import Testing
         if case .setSyncPolicy = bench.decide().command { Issue.record("the mode was proposed again") }
     }
 
-    @Test func `a lease that cannot be renewed any more starts a failover, not a moment earlier (DE2, LE4, D10)`() {
+    @Test func `a lease that has expired starts a failover, not a moment earlier (DE2, LE4, D10)`() {
         let bench = PolicyBench()
         bench.silent = [name("a")]
-        // 1.03 leases of 3 s after the last acceptance nobody writes; half a second before that the holder fences itself.
-        bench.wait(2589)
+        // 1.03 leases of 3 s after the last acceptance nobody writes; until then a suspended holder can still renew it.
+        bench.wait(3089)
         #expect(bench.decide().started == nil)
         bench.wait(1)
         let decision = bench.step()
@@ -172,20 +172,12 @@ import Testing
         for node in ["b", "c"] { bench.reports[name(node)]?.facts?.stoppedMilliseconds = 3000 }
         #expect(bench.decide().started == nil, "nobody could take over")
         bench.reports[name("b")]?.facts?.stoppedMilliseconds = nil
+        bench.wait(999)
+        #expect(bench.decide().started == nil, "the primary may be about to continue too")
+        bench.wait(1)
         let decision = bench.decide()
         #expect(decision.rules == ["DE3"])
         #expect(decision.started?.detail == "the postmaster on \"a\" was stopped by a signal, and accepts no connections")
-    }
-
-    @Test func `a stalled disk ends a primary, a full one does not, and not when it stalls everywhere (D64, DE4, DE5)`() {
-        let bench = PolicyBench()
-        bench.reports[name("a")]?.facts?.storage = .full
-        #expect(bench.decide().started == nil)
-        bench.reports[name("a")]?.facts?.storage = .stalled
-        for node in ["b", "c"] { bench.reports[name(node)]?.facts?.storage = .stalled }
-        #expect(bench.decide().started == nil)
-        bench.reports[name("b")]?.facts?.storage = .healthy
-        #expect(bench.decide().started != nil)
     }
 
     @Test func `a writable server without the current token is fenced and shown (DE8, D29)`() {

@@ -61,21 +61,6 @@ import Testing
         #expect(ledger.hasExpired(one, state: state, now: stamp(14_090)))
     }
 
-    @Test func `a holder that did not ask is lost when it must have begun to fence itself, a stop budget before the end (LE4, LE8)`() {
-        var ledger = LeaseLedger(term: 1, becameLeaderAt: stamp(0))
-        _ = ledger.accept(ask(1), from: member("a"), context: 1, state: state, now: stamp(1000))
-        #expect(ledger.loss(of: FencingToken(1), state: state) == stamp(3590))
-        // The slowest clock that AS1 allows, seen by the fastest: fencing begins at 2500 of its milliseconds.
-        let fencingBegins: Double = 2500 * 1.01 / 0.99
-        #expect(3590 - 1000 > fencingBegins)
-        var held = state
-        held.hold = hold(1)
-        #expect(ledger.loss(of: FencingToken(1), state: held) == ledger.expiry(of: FencingToken(1), state: held))
-        var changing = state
-        changing.leases.waitMilliseconds = 30_000
-        #expect(ledger.loss(of: FencingToken(1), state: changing) == ledger.expiry(of: FencingToken(1), state: changing))
-    }
-
     @Test func `an inherited lease waits for leases_wait, also when the duration is shorter by now (LE8, LE12)`() {
         var waiting = state
         waiting.leases.durationMilliseconds = 1000

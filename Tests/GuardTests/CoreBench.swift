@@ -10,6 +10,9 @@ struct CoreBench {
     var backends = 0
     var unkillable = 0
     var hasPostmaster = false
+    /// Processes that SIGSTOP has not reached. A pass stops all but `unstoppable`.
+    var running = 0
+    var unstoppable = 0
     /// A postmaster that the guard did not start.
     var stranger: StrangerServer?
     var device = BenchWatchdog()
@@ -67,6 +70,10 @@ struct CoreBench {
                 case .sweep(let kill):
                     inputs.append(.sweepResult(processesLeft: backends + (stranger == nil ? 0 : 1)))
                     if kill { (backends, stranger) = (min(backends, unkillable), nil) }
+                case .suspendProcesses:
+                    inputs.append(.suspensionResult(running: running))
+                    running = min(running, unstoppable)
+                case .resumeProcesses: running = backends
                 default: break
                 }
             }

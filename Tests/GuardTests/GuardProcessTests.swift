@@ -26,6 +26,32 @@ import Waiting
         client.close()
     }
 
+    @Test func `LE13 to LE15: a busy primary is suspended, resumed with its sessions, and killed while suspended`() throws {
+        let bench = try ServerBench()
+        defer { bench.cleanUp() }
+        let client = try bench.connect(suspensionTimeout: .seconds(60))
+        _ = try bench.startPrimary(client, milliseconds: 6000)
+        #expect(bench.query("create unlogged table cache as select 1 as a") == "")
+        let sessions = (0..<3).map { _ in bench.startBusySession() }
+        let active = "select count(*) from pg_stat_activity where state = 'active'"
+        #expect(Eventually.holdsBlocking { bench.query(active) == "4" })
+        let postmaster = try #require(postmasterPID(client))
+        #expect(Eventually.holdsBlocking(within: .seconds(10)) { client.lastStatus.suspension?.isConfirmed == true })
+        #expect(ServerProcesses.sweep(dataDirectory: bench.dataDirectory, postmaster: postmaster, signal: SIGSTOP) == 0)
+        #expect(bench.countProcesses() > 4)
+
+        client.send(.arm(token: FencingToken(1), requestedAt: SystemClock.now(), durationMilliseconds: 4000, mode: .timed))
+        #expect(bench.query(active) == "4" && bench.query("select a from cache") == "1")
+        #expect(client.lastStatus.postmasterPID == postmaster)
+
+        #expect(Eventually.holdsBlocking(within: .seconds(10)) { client.lastStatus.suspension?.isConfirmed == true })
+        client.send(.stop(budgetMilliseconds: 3000))
+        #expect(Eventually.holdsBlocking { client.lastStatus.state == .fenced })
+        #expect(bench.countProcesses() == 0 && client.lastStatus.lastExit == PostmasterExit(cause: .fenced, waitStatus: 9))
+        for session in sessions { waitpid(session, nil, 0) }
+        client.close()
+    }
+
     @Test
     func `LE11: after the postmaster is killed its orphans are gone before it is reported, and it starts in place`()
         throws

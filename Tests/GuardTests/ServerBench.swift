@@ -57,10 +57,11 @@ final class ServerBench: Sendable {
         }
     }
 
-    func connect(watchdog: WatchdogSettings? = nil) throws -> GuardClient {
+    func connect(watchdog: WatchdogSettings? = nil, suspensionTimeout: Duration? = nil) throws -> GuardClient {
         let observer = observer
         var arguments = arguments
         arguments.watchdog = watchdog
+        arguments.suspensionTimeout = suspensionTimeout
         return try GuardClient.connectOrStartBlocking(
             program: "/bin/false", arguments: arguments,
             onReport: { report in

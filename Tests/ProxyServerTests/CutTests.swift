@@ -100,6 +100,25 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `the bytes of a suspended primary wait for its lease, until the timeout (PX9, LE14)`(isRenewed: Bool) async throws {
+        let timeout: Duration = isRenewed ? .seconds(60) : .milliseconds(100)
+        try await ProxyFixture.run(suspensionTimeout: timeout, settings: { $0.localNode = ProxyFixture.name(1) }) { fixture in
+            fixture.proxy.apply(fixture.table())
+            let own = try await ProxyClient.session(fixture.primaryPort)
+            own.record.update { $0.bytes = [] }
+            fixture.deadline.update { $0 = false }
+            fixture.refusedReads.update { $0 = 0 }
+            own.send(Wire.query("who"))
+            _ = try await fixture.refusedReads.wait("the answer is held") { $0 >= 2 }
+            #expect(own.record.value.bytes == [])
+            fixture.deadline.update { $0 = isRenewed }
+            let end = try await own.record.wait("the answer or the end") { $0.isGone || !$0.bytes.isEmpty }
+            #expect(end.bytes.isEmpty != isRenewed && end.isGone != isRenewed)
+            #expect(fixture.proxy.statistics.cutTotal == (isRenewed ? [:] : [.deadline: 1]))
+        }
+    }
+
     @Test func `a lost server is told with 08006`() async throws {
         try await ProxyFixture.run { fixture in
             fixture.proxy.apply(fixture.table())

@@ -29,6 +29,8 @@ package final class GuardLink: @unchecked Sendable {
     private var isConnecting = false
     private var isStopped = false
     private var isStarting = false
+    /// The guard was asked to exit, so that one of this version takes its place.
+    private var isReplacing: Bool = false
     private var onLease: (@Sendable (LeaseDeadline) -> Void)?
     private var lease: LeaseDeadline?
 
@@ -81,7 +83,7 @@ package final class GuardLink: @unchecked Sendable {
 
     package func startServer(inPlace token: FencingToken?) {
         queue.async {
-            guard !self.isStarting else { return }
+            guard !self.isStarting, !self.replaceOutdatedGuard() else { return }
             self.isStarting = true
             let server = self.server
             Task {
@@ -122,6 +124,23 @@ package final class GuardLink: @unchecked Sendable {
         }
     }
 
+    private var isGuardOutdated: Bool {
+        arguments.suspensionTimeout != nil && status.map { $0.suspensionTimeoutMilliseconds == nil } ?? false
+    }
+
+    /// A guard outlives upgrades of the daemon. Between an orderly stop and the next start, and without a lease, it can exit at no cost.
+    ///
+    /// - Returns: Whether it was asked to; the agent then repeats its start.
+    private func replaceOutdatedGuard() -> Bool {
+        guard isGuardOutdated, !isReplacing, let client, let status, status.state == .empty || status.state == .fenced,
+            status.allProcessesGone, status.lastExit?.cause == .ordered
+        else { return false }
+        onEvent(NodeEvent(.info, "guard.replaced", "replacing the guard of an earlier version while PostgreSQL is stopped"))
+        isReplacing = true
+        client.terminate()
+        return true
+    }
+
     private func started(_ order: GuardOrder?) {
         queue.async {
             self.isStarting = false
@@ -160,6 +179,10 @@ package final class GuardLink: @unchecked Sendable {
             guard !isStopped else { return client.close() }
             self.client = client
             note(.status(client.lastStatus))
+            if isGuardOutdated {
+                let message = "the guard is of an earlier version and cannot suspend PostgreSQL; a restart as a replica replaces it"
+                onEvent(NodeEvent(.warning, "guard.outdated", message))
+            }
             if !client.limitations.isEmpty {
                 onEvent(NodeEvent(.debug, "guard.limited", "the guard runs with limits: \(client.limitations.joined(separator: ", "))"))
             }
@@ -186,7 +209,11 @@ package final class GuardLink: @unchecked Sendable {
         submit(.guardReported(report))
         watchLater()
         if let delay: Duration = fenceWatch.record(status: report.status, now: SystemClock.now()) { checkFence(after: delay) }
-        if before?.postmasterPID != status?.postmasterPID || before?.state != status?.state { onChange() }
+        if before?.postmasterPID != status?.postmasterPID || before?.state != status?.state
+            || before?.isSuspended != status?.isSuspended
+        {
+            onChange()
+        }
     }
 
     /// The guard died: the kernel has sent SIGQUIT to its server; what is left is swept before a new guard starts (GU1).
@@ -195,6 +222,12 @@ package final class GuardLink: @unchecked Sendable {
             guard !self.isStopped else { return }
             let guardPID = self.client?.guardProcessID
             self.client = nil
+            if exchange(&self.isReplacing, with: false) {
+                self.status = nil
+                self.submit(.guardLost)
+                // It holds its lock until it has exited.
+                return self.retryLater()
+            }
             if let guardPID, kill(guardPID, 0) == 0 {
                 // Only the connection ended: the guard and its server live.
                 self.onEvent(NodeEvent(.warning, "guard.reconnect", "the connection to the guard ended; connecting again"))
@@ -287,5 +320,9 @@ package final class GuardLink: @unchecked Sendable {
 
 extension LeaseDeadline {
     /// A guard that is fencing has no deadline any more, although its server may still be writable.
-    init(status: GuardStatus) { self.init(end: status.deadline, mayBeWritable: status.mayBeWritable && status.state != .fencing) }
+    init(status: GuardStatus) {
+        self.init(
+            end: status.deadline, mayBeWritable: status.mayBeWritable && status.state != .fencing,
+            suspensionTimeoutMilliseconds: status.state == .primary ? status.suspensionTimeoutMilliseconds : nil)
+    }
 }

@@ -73,6 +73,7 @@ extension NodeConfiguration {
         var arguments = GuardArguments(
             stateDirectory: node.stateDirectory, runDirectory: node.runDirectory,
             dataDirectory: postgresql?.dataDirectory ?? node.stateDirectory + "/no-data")
+        arguments.suspensionTimeout = failover.suspensionTimeout
         if watchdog.mode != .off {
             arguments.watchdog = WatchdogSettings(
                 device: watchdog.device, isRequired: watchdog.mode == .required, limitMilliseconds: watchdog.timeLimit.inMilliseconds)
@@ -129,6 +130,9 @@ extension NodeConfiguration {
         p.confirmationPeriod = failover.confirmationPeriod
         p.maxLagBytes = failover.maxLagThreshold?.bytes ?? 0
         p.unresponsiveAfter = failover.unresponsiveAfter
+        p.diskStallTimeout = failover.diskStallTimeout
+        p.suspensionTimeout = failover.suspensionTimeout
+        if let postgresql { p.healthInterval = postgresql.healthInterval }
         p.primaryStartTimeout = failover.primaryStartTimeout
         p.promoteTimeout = failover.promoteTimeout
         p.degradeAfter = synchronous.degradeAfter

@@ -37,6 +37,7 @@ extension NodeMetrics {
         let mine = view.node(named: view.node)
         let isHolder = view.primary?.name == view.node && (view.primary?.leaseRemainingSeconds ?? 0) > 0
         registry.gauge("postgres_up").set(mine?.isInRecovery != nil && mine?.state != "unreachable")
+        registry.gauge("postgres_suspended").set(mine?.state == "suspended")
         registry.gauge("postgres_readiness_problems").set(Double(mine?.readiness?.problems.count ?? 0))
         registry.gauge("postgres_settings_differing").set(Double(mine.map(view.settingsDifferences)?.count(where: \.changesBehavior) ?? 0))
         registry.gauge("postgres_is_primary").set(mine?.role == .primary && isHolder)

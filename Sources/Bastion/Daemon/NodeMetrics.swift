@@ -45,6 +45,7 @@ final class NodeMetrics: Sendable {
         case .operationEnded(let change, let ending, let duration):
             registry.counter("failover_total", change.rawValue, ending.rawValue).increment()
             registry.histogram("failover_duration_seconds", change.rawValue).observe(duration.inSeconds)
+        case .primarySuspended: registry.counter("suspensions_total").increment()
         case .digestMismatch(let differs): registry.gauge("state_digest_mismatch").set(differs)
         case .directivePublished(let type): registry.counter("directives_published_total", type).increment()
         }

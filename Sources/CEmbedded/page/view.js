@@ -67,7 +67,7 @@ function running(s) {
 }
 
 function mood(node) {
-  if (['cloning', 'rewinding', 'starting', 'catching_up'].includes(node.state)) return 'busy';
+  if (['cloning', 'rewinding', 'starting', 'catching_up', 'suspended'].includes(node.state)) return 'busy';
   return node.healthy ? '' : 'ill';
 }
 // What somebody did to a node and may have forgotten: it takes over nothing until that is undone.

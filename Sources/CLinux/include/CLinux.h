@@ -144,7 +144,8 @@ typedef struct {
     int signal;                  // sent to each process found; 0: only count
     int spare_postmaster;        // 1: the postmaster itself is neither signalled nor counted
 } pgb_sweep_request;
-// One pass over all processes (LE11): how many living ones belong to the server.
+// One pass over all processes (LE11): how many living ones belong to the server. With SIGSTOP, those that are stopped already, or have it
+// pending, are neither signalled nor counted (LE13).
 int pgb_sweep(const pgb_sweep_request *request);
 
 #ifdef __cplusplus

@@ -8,7 +8,7 @@ enum StateColor: String {
         let good = ["ok", "streaming", "succeeded", "healthy", "done", "committed"]
         let doubtful = [
             "warning", "paused", "PAUSED", "starting", "stopping", "undone", "skipped", "degraded", "DEGRADED", "pending",
-            "catching_up", "draining", "drained", "cloning", "rewinding", "unknown",
+            "catching_up", "suspended", "draining", "drained", "cloning", "rewinding", "unknown",
         ]
         let bad = [
             "fail", "failed", "error", "unreachable", "fenced", "down", "crashed", "lost", "split_brain", "no_quorum",

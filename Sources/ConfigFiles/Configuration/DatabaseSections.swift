@@ -47,6 +47,8 @@ extension NodeConfiguration {
         package var maxLagThreshold: SizeValue? = SizeValue(bytes: 1 << 20)
         package var pauseLease = Duration.seconds(30)
         package var unresponsiveAfter = Duration.seconds(30)
+        package var diskStallTimeout: Duration = .seconds(10)
+        package var suspensionTimeout: Duration = .seconds(60)
         package var primaryStartTimeout = Duration.seconds(30)
         package var promoteTimeout = Duration.seconds(10)
         package var onPostmasterCrash = CrashReaction.auto
@@ -158,6 +160,14 @@ extension ConfigurationKey {
             "failover.unresponsive_after", \.failover.unresponsiveAfter, .duration(waits),
             "fail over after health checks have failed this long, if a replica has all commits; a server that hangs with all its "
                 + "processes, or whose postmaster was stopped by a signal, is replaced after 4 s", [.reload, .cluster]),
+        Self(
+            "failover.disk_stall_timeout", \.failover.diskStallTimeout, .duration(.seconds(5) ... .seconds(3600)),
+            "fail over after one write on the primary's disk has taken this long, if another node's disk works; an I/O error counts at once",
+            [.reload, .cluster]),
+        Self(
+            "failover.suspension_timeout", \.failover.suspensionTimeout, .duration(.zero ... .seconds(3600)),
+            "how long a primary whose lease has expired stays suspended, with its sessions, before it is killed; 0s kills it at once",
+            .cluster),
         Self(
             "failover.primary_start_timeout", \.failover.primaryStartTimeout, .duration(waits),
             "how long a primary may take to start before a failover", [.reload, .cluster]),

@@ -56,7 +56,7 @@ package struct AgentContext: Sendable {
     }
     /// The guard holds the lease for the current token.
     package var holdsLease: Bool {
-        guard isAppointed, let status = guardStatus, status.token == state.primary?.token else { return false }
+        guard isAppointed, let status = guardStatus, status.token == state.primary?.token, !status.isSuspended else { return false }
         return status.state == .armed || status.state == .primary || status.state == .stopping
     }
     /// LE10: the guard's fence for the current token is complete, so nothing can run under it any more.

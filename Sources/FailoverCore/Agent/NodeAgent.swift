@@ -16,6 +16,8 @@ package struct NodeAgent: Sendable {
         var steps = obeyOrders(c)
         if memory.mustLookAgain(c) { steps.append(.order(.status)) }
         if let fence = fenceStranger(c) { return steps + [fence] }
+        // LE13: a suspended server answers no job. It waits for its lease, unless its token has ended.
+        if c.guardStatus?.isSuspended == true { return steps + (giveUpIfEnded(c) ?? []) }
         if let recovery = recoverFirst(c) { return steps + recovery }
         if let strange = handleStranger(c) { return steps + strange }
         steps += upgradeBackgroundSteps(c)
@@ -125,6 +127,9 @@ package struct NodeAgent: Sendable {
         // A planned stop that waits for its checkpoint is cut short as well.
         let needsStop: Bool = status.state == .primary || status.state == .armed || status.checkpointBytes != nil
         if status.postmasterPID != nil, status.token == primary.token, needsStop {
+            if status.isSuspended {
+                return [.order(.fence(token: primary.token, reason: "LE15: token \(primary.token) has ended")), .watchClosely]
+            }
             if c.facts?.ignoresStop == true {
                 return [.order(.fence(token: primary.token, reason: "DE3: its server is hung")), .watchClosely]
             }
@@ -204,6 +209,7 @@ package struct NodeAgent: Sendable {
         guard let status = c.guardStatus else { return "failed" }
         if status.state == .fencing || (status.state == .fenced && status.postmasterPID == nil) { return "fenced" }
         guard status.postmasterPID != nil else { return memory.state == "failed" ? "failed" : "stopped" }
+        if status.isSuspended { return "suspended" }
         guard let server = c.server else { return "starting" }
         if !server.isInRecovery || c.isReplayingArchive { return "running" }
         return server.receiver?.status == "streaming" ? "streaming" : "catching_up"

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// GU1, AS2: the daemon's watch over a guard that is fencing a writable server.
+/// GU1, AS2: the daemon's watch over a guard that is fencing a writable server, or has not confirmed its suspension yet.
 ///
 /// A fencing guard reports no deadline. If it freezes between SIGQUIT and SIGKILL, a server that does not act on SIGQUIT outlives the
 /// lease. So a guard whose postmaster is still there after SIGKILL was due is pinged, and replaced unless it answers.
@@ -49,6 +49,6 @@ package struct FenceWatch: Sendable {
 
     /// A guard kills the remaining processes before it reports the end of the postmaster.
     private static func awaitsKill(_ status: GuardStatus) -> Bool {
-        status.state == .fencing && status.mayBeWritable && status.postmasterPID != nil
+        (status.state == .fencing && status.mayBeWritable && status.postmasterPID != nil) || status.suspension?.isConfirmed == false
     }
 }

@@ -20,6 +20,7 @@ extension GuardCore {
         fencing?.killAt = nil
         // A postmaster that ends in order has waited for all its processes: one look confirms it.
         sweeping = waitStatus == 0 ? Sweeping(kills: true, emptyPasses: Self.emptyPassesNeeded - 1) : nil
+        guard suspension == nil else { return attendSuspension(&out) }
         sweep(kills: true, &out)
     }
 

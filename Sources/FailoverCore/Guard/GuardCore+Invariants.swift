@@ -11,6 +11,10 @@ extension GuardCore {
     /// LE4: nobody has to remind a guard of its deadline.
     private func brokenTimer(at now: ClockStamp) -> String? {
         if status.state == .fencing, fencing?.killAt == nil, sweeping == nil { return "fencing waits for nothing" }
+        if let suspension {
+            guard status.state == .primary, hasLease, hasPostmaster else { return "a server is suspended in state \(status.state)" }
+            return lastTimer.map { $0.raw <= suspension.killAt.raw } == true ? nil : "a server is suspended, and no timer ends it in time"
+        }
         guard status.mayBeWritable, hasLease, lease.mode == .timed else { return nil }
         guard let fenceAt = fenceAt(now) else { return "a server may be writable, and its lease has no deadline" }
         guard let lastTimer, lastTimer.raw <= fenceAt.raw else { return "a server may be writable, and no timer ends it in time" }

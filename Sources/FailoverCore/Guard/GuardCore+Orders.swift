@@ -44,6 +44,10 @@ extension GuardCore {
         if token <= status.highestFenced { return out.refuse("GU4", "token \(token) is fenced") }
         if token <= oldTokens { return out.refuse("LE5", "token \(token) belongs to an earlier guard") }
         if let refusal = refusalOf(term, mode, at: out.now) { return out.refuse(refusal.rule, refusal.reason) }
+        if suspension != nil, token != status.token {
+            fence(token: status.token, reason: "the lease expired, and token \(token) has replaced it (LE15)", &out)
+            return out.refuse("LE15", "the server that was suspended under an earlier token is being killed")
+        }
         let isNew = !hasLease || token != status.token
         if isNew, !isUnleasedPrimary, status.mayBeWritable || [.primary, .stopping].contains(status.state) {
             return out.refuse("LE5", "the token cannot be raised while the server runs as primary or stops")
@@ -200,6 +204,9 @@ extension GuardCore {
     }
 
     mutating func beginStop(budget: Duration, _ out: inout Output) {
+        guard suspension == nil else {
+            return fence(token: status.token, reason: "the server was told to stop while it was suspended (LE15)", &out)
+        }
         let terminateAt = out.now.advanced(by: max(budget, .zero))
         switch status.state {
         case .standby, .armed, .primary:

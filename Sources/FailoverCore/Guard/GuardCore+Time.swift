@@ -25,6 +25,9 @@ extension GuardCore {
         lease.duration == .zero ? .milliseconds(500) : LeaseTimes.stopBudget(lease.duration)
     }
 
+    /// GU1, LE15: how long a server gets to obey SIGQUIT or SIGSTOP before it is killed.
+    var killDelay: Duration { stopBudget * 3 / 10 }
+
     /// The later of lease and hold deadline; nil when a suspension ended both (LE1).
     func deadline(at now: ClockStamp) -> ClockStamp? {
         [lease.deadline(at: now), holdDeadline(at: now)].compactMap { $0 }.max { $0.raw < $1.raw }
@@ -41,13 +44,13 @@ extension GuardCore {
         return deadline.advanced(by: .zero - stopBudget)
     }
 
-    mutating func fenceIfLeaseIsOver(_ out: inout Output) {
-        guard hasLease, lease.mode == .timed else { return }
+    mutating func enforceDeadline(_ out: inout Output) {
+        guard hasLease, lease.mode == .timed, suspension == nil else { return }
         guard let fenceAt = fenceAt(out.now) else {
-            return fence(token: status.token, reason: "the machine was suspended: the lease has expired (LE1)", &out)
+            return suspendOrFence(reason: "the machine was suspended: the lease has expired (LE1)", &out)
         }
         if out.now.raw >= fenceAt.raw {
-            fence(token: status.token, reason: "the lease expired before it was renewed (LE4)", &out)
+            suspendOrFence(reason: "the lease expired before it was renewed (LE4)", &out)
         }
     }
 
@@ -56,15 +59,16 @@ extension GuardCore {
         let deadline = hasLease && lease.mode == .timed ? deadline(at: out.now) : nil
         // A suspended lease has no deadline left at all: there is no time for SIGQUIT.
         let isOver = hasLease && lease.mode == .timed && deadline.map { $0.raw <= out.now.raw } ?? true
+        // LE15: a suspended server would have to run again to obey SIGQUIT.
+        let wasSuspended = suspension.take() != nil
         enter(.fencing)
         status.fenceReason = reason
         stopping = nil
         fencing = FencePlan(token: token, killAt: nil)
         takeStrangerIntoCustody(&out)
-        guard hasPostmaster, !isOver else { return killEverything(&out) }
-        let patience = stopBudget * 3 / 10
-        let latest = deadline.map { $0.advanced(by: .zero - stopBudget + patience) }
-        let killAt = [out.now.advanced(by: patience), latest].compactMap { $0 }.min { $0.raw < $1.raw }
+        guard hasPostmaster, !isOver, !wasSuspended else { return killEverything(&out) }
+        let latest = deadline.map { $0.advanced(by: .zero - stopBudget + killDelay) }
+        let killAt = [out.now.advanced(by: killDelay), latest].compactMap { $0 }.min { $0.raw < $1.raw }
         guard let killAt, killAt.raw > out.now.raw else { return killEverything(&out) }
         fencing?.killAt = killAt
         out.acts.append(.signalPostmaster(.immediate))
@@ -171,7 +175,7 @@ extension GuardCore {
 
     /// When the clean stop before the end of a hold is due: the lease itself has run out and the hold's end is near.
     private func holdStopAt(_ now: ClockStamp) -> ClockStamp? {
-        guard status.state == .primary, hasPostmaster, lease.mode == .timed, let hold, let end = holdDeadline(at: now)
+        guard status.state == .primary, hasPostmaster, suspension == nil, lease.mode == .timed, let hold, let end = holdDeadline(at: now)
         else { return nil }
         let early = end.advanced(by: .zero - min(Self.holdMargin, hold.term.duration / 2))
         guard let leaseEnd = lease.deadline(at: now)?.advanced(by: .zero - stopBudget) else { return early }
@@ -181,7 +185,9 @@ extension GuardCore {
     /// The next instant at which something is due; nil when nothing is (no periodic wake-ups without a deadline).
     func nextWake(after now: ClockStamp) -> ClockStamp? {
         var due = [fencing?.killAt, sweeping?.nextAt, holdStopAt(now), hasPostmaster ? stopping?.nextAt : nil, lookAt, watchdogWake(now)]
-        if let fenceAt = fenceAt(now) {
+        if let suspension {
+            due.append(suspension.wakeAt)
+        } else if let fenceAt = fenceAt(now) {
             due.append(fenceAt)
             due.append(now.advanced(by: Self.readingInterval))
         }

@@ -40,6 +40,11 @@ extension GuardCore {
     /// The end of every step. While something is being killed the device only waits.
     mutating func attendWatchdog(_ out: inout Output) {
         guard let duty = watchdog, !duty.isAsked, status.state != .fencing else { return }
+        if let suspension, !hasLeaseToResume(out.now) {
+            // LE13: nothing can write any more, so the machine need not be reset.
+            if suspension.isConfirmed, duty.isRunning { stopWatchdog(&out) }
+            return
+        }
         let isAtRest = isAtRest(exits: out.exits)
         guard duty.isRunning else {
             let isUseful = isAtRest || (hasLease && isQuickEnough(duty) && duty.mayBeFed(out.now, until: leaseEnd(out.now)))
@@ -51,13 +56,23 @@ extension GuardCore {
         // A server that serves on without a lease, as one that is adopted does (AG5), has no end that a device could enforce.
         let isNeeded = hasLease && !isAtRest && !duty.isReplaced && isQuickEnough(duty)
         if !duty.cannotStop, !isNeeded || outlastsLease(duty, out.now) {
-            watchdog?.fedAt = nil
-            watchdog?.isAsked = true
-            out.acts.append(.watchdog(.stop))
+            stopWatchdog(&out)
         } else if isFeedingDue(duty, protects: isNeeded, out.now) {
             watchdog?.fedAt = out.now
             out.acts.append(.watchdog(.feed(before: out.now.advanced(by: WatchdogDuty.delay))))
         }
+    }
+
+    private mutating func stopWatchdog(_ out: inout Output) {
+        watchdog?.fedAt = nil
+        watchdog?.isAsked = true
+        out.acts.append(.watchdog(.stop))
+    }
+
+    /// LE14: the device runs again before the server does, unless it is optional and cannot be used.
+    var watchdogPermitsResume: Bool {
+        guard let duty = watchdog, !duty.isRunning else { return true }
+        return !duty.settings.isRequired && (duty.failure != nil || !isQuickEnough(duty))
     }
 
     /// Nothing here can write, and nobody may: there is nothing to guard.

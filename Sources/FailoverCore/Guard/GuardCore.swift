@@ -28,6 +28,8 @@ package struct GuardCore: Sendable, Hashable {
     var sweeping: Sweeping?
     var stopping: StopPlan?
     var fencing: FencePlan?
+    /// LE13. The state stays `primary` meanwhile, which is what daemons and Raft leaders of earlier versions can read.
+    var suspension: SuspensionPlan?
     var isEnding = false
     /// D8; nil: none is used.
     var watchdog: WatchdogDuty?
@@ -58,8 +60,8 @@ package struct GuardCore: Sendable, Hashable {
     /// Handles one input. Total: an order that cannot be carried out is answered by `refused` with its rule.
     package mutating func step(_ input: GuardInput, now: ClockStamp) -> [GuardEffect] {
         var out = Output(now: now)
-        // LE4: what arrives after `fenceAt` finds the guard fencing.
-        fenceIfLeaseIsOver(&out)
+        // LE4: what arrives after `fenceAt` finds the server suspended, or the guard fencing.
+        enforceDeadline(&out)
         switch input {
         case .order(let order, let standbySignal, let processes, let mismatch):
             handle(order, standbySignal: standbySignal, processes: processes, mismatch: mismatch, &out)
@@ -67,6 +69,8 @@ package struct GuardCore: Sendable, Hashable {
         case .postmasterStarted(let pid): postmasterStarted(pid)
         case .postmasterExited(let waitStatus): postmasterExited(waitStatus, &out)
         case .sweepResult(let count): sweepFound(count, &out)
+        case .suspensionResult(let running): suspensionPassFound(running: running, &out)
+        case .useSuspension(let timeout): status.suspensionTimeoutMilliseconds = timeout?.inMilliseconds
         case .checkpointAdvanced(let bytes): extendStop(checkpointBytes: bytes, now: now)
         case .rogueSignal(let signal): rogue(signal, &out)
         case .strangerIdentified(let stranger): strangerIdentified(stranger, &out)
@@ -76,10 +80,14 @@ package struct GuardCore: Sendable, Hashable {
         case .watchdogAnswered(let answer): watchdogAnswered(answer, at: now)
         }
         doWhatIsDue(&out)
+        attendSuspension(&out)
         joinClaimant()
         attendWatchdog(&out)
         return finish(out)
     }
+
+    /// nil: a server whose lease expires is killed.
+    var suspensionTimeout: Duration? { status.suspensionTimeoutMilliseconds.flatMap { $0 > 0 ? .milliseconds($0) : nil } }
 
     /// What the shell writes on `saveState`.
     package var saved: SavedGuardState {
@@ -156,6 +164,9 @@ extension GuardCore {
         status.mode = lease.mode
         status.deadline = hasLease && lease.mode == .timed ? deadline(at: out.now) : nil
         status.fenceAt = status.deadline == nil ? nil : fenceAt(out.now)
+        status.suspension = suspension.map { GuardSuspension(since: $0.since, isConfirmed: $0.isConfirmed) }
+        // LE1 leaves no deadline, but without one the daemon and the proxy would take the lease for an endless one.
+        if let suspension, status.deadline == nil { (status.deadline, status.fenceAt) = (suspension.since, suspension.since) }
         status.holdID = hold?.id
         status.clusterID = clusterID
         status.watchdog = watchdogStatus

@@ -14,6 +14,10 @@ package enum GuardInput: Sendable, Hashable {
     case postmasterExited(waitStatus: Int32)
     /// The answer to `sweep`: living processes found by that pass, before its kill took effect.
     case sweepResult(processesLeft: Int)
+    /// The answer to `suspendProcesses`: the processes that could still run before that pass.
+    case suspensionResult(running: Int)
+    /// LE13: the connected daemon's `failover.suspension_timeout`; nil from a daemon that knows no suspension.
+    case useSuspension(timeout: Duration?)
     /// The shutdown checkpoint has advanced, and has written `bytes` so far.
     case checkpointAdvanced(bytes: UInt64)
     /// GU3: something nobody but this guard may do.
@@ -51,6 +55,10 @@ package enum GuardEffect: Sendable, Hashable {
     /// One pass over all processes of the server (LE11), killing what it finds or only counting. Answered at once by
     /// `sweepResult`.
     case sweep(kill: Bool)
+    /// LE13: SIGSTOP to all processes of the server that can still run. Answered at once by `suspensionResult`.
+    case suspendProcesses
+    /// LE14: SIGCONT to all processes of the server.
+    case resumeProcesses
     case watchdog(WatchdogOrder)
     case report(GuardReport)
     /// Write `GuardCore.saved` durably. Never asked for while a server may be writable.
@@ -66,7 +74,7 @@ package enum PostmasterSignal: String, Sendable, Hashable {
     case fastStop
     /// SIGQUIT.
     case immediate
-    /// SIGSTOP, so that no process is forked while the rest is killed.
+    /// SIGSTOP, so that no process is forked while the rest is suspended or killed.
     case stop
     /// SIGKILL.
     case kill

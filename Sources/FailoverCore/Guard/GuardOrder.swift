@@ -136,6 +136,11 @@ package struct GuardStatus: Sendable, Codable, Hashable {
     package var watchdog: WatchdogStatus?
     /// What the shutdown checkpoint has written, while the guard waits for it; nil otherwise.
     package var checkpointBytes: UInt64?
+    /// LE13; nil while the server runs, or does not exist.
+    package var suspension: GuardSuspension?
+    /// 0: a server whose lease expires is killed. nil: the same, because the guard or its daemon knows no suspension.
+    package var suspensionTimeoutMilliseconds: Int64?
+    package var lastResumption: GuardResumption?
 
     package init(incarnation: GuardIncarnation) {
         self.incarnation = incarnation

@@ -112,16 +112,6 @@ package struct LeaseLedger: Sendable {
         return end.raw > lease.raw ? end : lease
     }
 
-    /// When the holder has begun to fence itself at the latest, which it cannot take back (LE4): from then on its server is lost, and its
-    /// successor can be found while the rest of the lease passes. Fencing begins a stop budget before the deadline, and 1.03 covers the
-    /// clocks here as well. nil: the lease has no end.
-    package func loss(of token: FencingToken, state: ClusterState) -> ClockStamp? {
-        guard let end = expiry(of: token, state: state) else { return nil }
-        // While the terms change, or under a hold, the guard may count another deadline.
-        guard state.hold?.token != token, state.leases.durationMilliseconds == state.leases.waitMilliseconds else { return end }
-        return end.advanced(by: .zero - LeaseTimes.stopBudget(.milliseconds(state.leases.durationMilliseconds)))
-    }
-
     package func hasExpired(_ token: FencingToken, state: ClusterState, now: ClockStamp) -> Bool {
         guard let expiry = expiry(of: token, state: state) else { return false }
         return now.raw >= expiry.raw

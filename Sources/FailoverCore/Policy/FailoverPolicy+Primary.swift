@@ -40,18 +40,29 @@ extension FailoverPolicy {
             return
         } else if let status = report?.guardStatus, status.state == .armed, status.postmasterPID != nil {
             startFailover(c, &d, ["D32"], "the server of \"\(primary.node)\" runs as a standby under its lease")
+        } else if let fault = diskFault(of: primary, report, c) {
+            failOverIfAnotherNodeIsWell(from: primary, rules: ["DE4", "DE6", "D64"], reason: fault, c, &d)
         } else if let silence = silence(of: primary, report, c) {
-            guard hasAlternative(to: primary.node, c) else { return }
-            startFailover(c, &d, ["DE3"], silence)
-        } else if memory.storageBadSince != nil {
-            let healthyElsewhere = c.state.dataNodes.contains {
-                $0.name != primary.node && c.fresh($0.name)?.facts?.storage == .healthy
-            }
-            guard healthyElsewhere, hasAlternative(to: primary.node, c) else { return }
-            startFailover(c, &d, ["DE4", "DE6", "D64"], "the disk of \"\(primary.node)\" stalls")
-        } else {
-            memory.expiredSince = nil
+            failOverIfAnotherNodeIsWell(from: primary, rules: ["DE3"], reason: silence, c, &d)
         }
+    }
+
+    private mutating func failOverIfAnotherNodeIsWell(
+        from primary: PrimaryRecord, rules: [String], reason: String, _ c: PolicyContext, _ d: inout PolicyDecision
+    ) {
+        if alternatives(to: primary.node, c).contains(where: { memory.successors.isWell($0, now: c.now) }) {
+            startFailover(c, &d, rules, reason)
+        } else {
+            memory.explanation = "\(rules[0]): \(reason), but no other node is better off"
+        }
+    }
+
+    /// DE4, DE6: an I/O error counts at once, a stall after `failover.disk_stall_timeout`.
+    private func diskFault(of primary: PrimaryRecord, _ report: NodeReport?, _ c: PolicyContext) -> String? {
+        guard let since = memory.storageBadSince else { return nil }
+        if report?.facts?.storage == .broken { return "the disk of \"\(primary.node)\" fails" }
+        return c.now.since(since) + StorageHealth.stallThreshold >= settings.diskStallTimeout
+            ? "the disk of \"\(primary.node)\" stalls" : nil
     }
 
     /// DE3: a failing check alone proves nothing for long, since a busy server fails it as well. It takes three witnesses to say sooner
@@ -67,7 +78,8 @@ extension FailoverPolicy {
             return "PostgreSQL on \"\(primary.node)\" has not answered for \(settings.unresponsiveAfter.inMilliseconds / 1000) s"
         }
         guard let still = report?.facts?.stillMilliseconds, Duration.milliseconds(still) >= settings.hangsAfter,
-            c.now.since(memory.heardAt) >= settings.hangsAfter
+            c.now.since(memory.heardAt) >= settings.hangsAfter,
+            memory.primaryStalledAt.map({ c.now.since($0) >= settings.hangsAfter }) ?? true
         else { return nil }
         return "PostgreSQL on \"\(primary.node)\" hangs: its processes are idle, and no replica receives WAL"
     }
@@ -81,22 +93,31 @@ extension FailoverPolicy {
         return isPlanned || settings.onPostmasterCrash == .restart || !hasProvableAlternative(to: primary, c)
     }
 
-    /// - Returns: whether the lease cannot be renewed any more.
+    /// - Returns: whether the primary is without a lease.
     @discardableResult
     private mutating func watchLease(_ primary: PrimaryRecord, _ c: PolicyContext, _ d: inout PolicyDecision) -> Bool {
         if let status = c.fresh(primary.node)?.guardStatus, status.incarnation != primary.guardIncarnation {
             startFailover(c, &d, ["LE5", "LE8"], "the guard of \"\(primary.node)\" was restarted")
             return true
         }
-        // The successor is found while the rest of the lease passes, unless somebody wants it to wait for longer than that.
-        let end =
-            settings.confirmationPeriod == .zero
-            ? c.ledger.loss(of: primary.token, state: c.state) : c.ledger.expiry(of: primary.token, state: c.state)
-        guard let end, c.now.raw >= end.raw else { return false }
+        // Requests that arrive while no grant gets back would keep the lease from expiring.
+        let getsNoGrant = memory.suspendedSince.map { c.now.since($0) >= .milliseconds(c.state.leases.waitMilliseconds) } ?? false
+        guard getsNoGrant || c.ledger.hasExpired(primary.token, state: c.state, now: c.now) else {
+            memory.expiredSince = nil
+            if memory.suspendedSince != nil {
+                memory.explanation = "LE13: the primary \"\(primary.node)\" is suspended and asks for its lease"
+            }
+            return memory.suspendedSince != nil
+        }
         let since = memory.expiredSince ?? c.now
         memory.expiredSince = since
-        guard c.now.since(since) >= settings.confirmationPeriod else { return true }
-        startFailover(c, &d, ["DE2", "LE8"], "the lease of \"\(primary.node)\" has ended")
+        let reason = "the lease of \"\(primary.node)\" has ended"
+        // A failover that can promote nobody would only kill a suspended primary that may still return.
+        if c.now.since(since) < settings.suspensionTimeout, let obstacle = memory.successors.obstacleToFailover(from: primary.node, c) {
+            memory.explanation = "DE2: \(reason), but \(obstacle); waiting for the primary to return"
+        } else if c.now.since(since) >= settings.confirmationPeriod {
+            startFailover(c, &d, ["DE2", "LE8"], reason)
+        }
         return true
     }
 
@@ -125,14 +146,15 @@ extension FailoverPolicy {
     }
 
     /// Another node that could be promoted if it pledges.
-    func hasAlternative(to primary: NodeName, _ c: PolicyContext) -> Bool {
-        c.state.dataNodes.contains { node in
+    func hasAlternative(to primary: NodeName, _ c: PolicyContext) -> Bool { !alternatives(to: primary, c).isEmpty }
+
+    private func alternatives(to primary: NodeName, _ c: PolicyContext) -> [NodeName] {
+        c.state.dataNodes.filter { node in
             guard let report = c.fresh(node.name), let facts = report.facts, !facts.refusesSessions, report.unfitToLead == nil else {
                 return false
             }
-            return node.name != primary && node.standing == .ready && !node.tags.nofailover && !node.drained
-                && facts.server?.isInRecovery == true
-        }
+            return node.name != primary && node.mayTakeOver && facts.server?.isInRecovery == true
+        }.map(\.name)
     }
 
     /// Whether enough members of the synchronous set answer at all, so that their pledges will cover every rule; without

@@ -9,7 +9,7 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var facts: PostgresFacts?
     /// The files of the server that is stopped now; nil while it runs or before it was looked at.
     package var stopped: StoppedServer?
-    /// `starting running streaming catching_up cloning rewinding stopped fenced failed`
+    /// `starting running streaming catching_up cloning rewinding stopped suspended fenced failed`
     package var agentState: String
     /// The ballot below which this node follows nobody (SE3).
     package var pledgedBallot: FencingToken
@@ -66,6 +66,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var proxy: ProxyReport?
     /// AG27; nil: it has done no step of a major upgrade since its daemon started.
     package var upgrade: UpgradeReport?
+    /// DE3: a health check has gone unanswered for a while, so `facts` may be out of date; nil otherwise.
+    package var isCheckOverdue: Bool?
 
     package init(node: NodeName, memberID: MemberID, version: String) {
         self.node = node

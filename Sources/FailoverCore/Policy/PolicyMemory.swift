@@ -32,6 +32,11 @@ struct PolicyMemory: Sendable {
     private(set) var heardAt = ClockStamp(raw: 0, suspended: 0)
     private var received: [NodeName: WALPosition] = [:]
     private(set) var storageBadSince: ClockStamp?
+    /// When the primary's disk was last seen stalled.
+    private(set) var primaryStalledAt: ClockStamp?
+    /// Since when the primary reports that it is suspended (LE13).
+    private(set) var suspendedSince: ClockStamp?
+    private(set) var successors: SuccessorWatch = SuccessorWatch()
     /// When a running server's disk last gave a bad result.
     private var diskFailedAt: [NodeName: ClockStamp] = [:]
     private(set) var pausedSince: (id: String, at: ClockStamp)?
@@ -50,7 +55,8 @@ struct PolicyMemory: Sendable {
 
     func countsTime(_ state: ClusterState) -> Bool {
         let isIncomplete = state.synchronous.current?.members.contains { lostSince[$0.node] != nil } ?? false
-        return isIncomplete || [unresponsiveSince, storageBadSince, crashSince, expiredSince, shorterSince].contains { $0 != nil }
+        return isIncomplete
+            || [unresponsiveSince, storageBadSince, suspendedSince, crashSince, expiredSince, shorterSince].contains { $0 != nil }
     }
 
     mutating func receive(_ pledge: Pledge, now: ClockStamp) {
@@ -65,6 +71,7 @@ struct PolicyMemory: Sendable {
         observeArrivals(c)
         observePrimary(c)
         observeDisks(c)
+        successors.observe(c)
         observeSource(c)
         observeEncryption(c)
         let single = c.state.dataNodes.count == 1
@@ -123,8 +130,9 @@ struct PolicyMemory: Sendable {
     }
 
     private mutating func observeReplicas(_ c: PolicyContext) {
+        // SE7: a primary that is suspended or whose disk stalls feeds no replica, which says nothing about the replicas.
         guard let cluster = c.state.cluster, let primary = c.state.primary, primary.phase == .serving,
-            c.fresh(primary.node)?.facts?.server != nil
+            let facts = c.fresh(primary.node)?.facts, facts.server != nil, facts.storage != .stalled
         else {
             lostSince = [:]
             return
@@ -151,12 +159,18 @@ struct PolicyMemory: Sendable {
         guard let primary = c.state.primary, primary.phase == .serving, let report = c.fresh(primary.node) else {
             unresponsiveSince = nil
             storageBadSince = nil
+            suspendedSince = nil
             crashSince = nil
             return
         }
         let runs = report.guardStatus?.postmasterPID != nil
-        unresponsiveSince = runs && report.facts?.server == nil ? unresponsiveSince ?? c.now : nil
+        let isSuspended = report.guardStatus?.isSuspended == true
+        suspendedSince = isSuspended ? suspendedSince ?? c.now : nil
+        // A server that is suspended or waits for its disk has a reason not to answer, and DE2 or DE4 decides.
+        let isSilent = runs && report.facts?.server == nil && !isSuspended && report.facts?.storage != .stalled
+        unresponsiveSince = isSilent ? unresponsiveSince ?? c.now : nil
         if report.isStoppingOrRecovering { primaryProgressAt = c.now }
+        if report.facts?.storage == .stalled { primaryStalledAt = c.now }
         let bad = report.facts?.storage == .stalled || report.facts?.storage == .broken
         storageBadSince = bad ? storageBadSince ?? c.now : nil
         if report.hasStoppedUnderLease {

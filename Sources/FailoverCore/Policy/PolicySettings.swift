@@ -8,6 +8,12 @@ package struct PolicySettings: Sendable, Hashable {
     /// Mode `off`: a replica further behind is not promoted automatically; 0 = unlimited.
     package var maxLagBytes: UInt64 = 1 << 20
     package var unresponsiveAfter: Duration = .seconds(30)
+    /// DE4: how long one write may take on the primary's disk.
+    package var diskStallTimeout: Duration = .seconds(10)
+    /// LE15: how long a primary without a lease stays suspended; zero: it is killed at once.
+    package var suspensionTimeout: Duration = .seconds(60)
+    /// `postgresql.health_interval`.
+    package var healthInterval: Duration = .seconds(1)
     package var primaryStartTimeout: Duration = .seconds(30)
     package var promoteTimeout: Duration = .seconds(10)
     package var degradeAfter: Duration = .seconds(3)

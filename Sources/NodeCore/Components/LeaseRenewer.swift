@@ -51,7 +51,7 @@ struct LeaseRenewer: Sendable {
 
     /// Who sees this often has a lease that is too short for the network or for this machine.
     private func logIfLate(state: ClusterState, guardStatus: GuardStatus?, now: ClockStamp, effects: inout [NodeEffect]) {
-        guard let status = guardStatus, status.state == .primary, let fenceAt = status.fenceAt else { return }
+        guard let status = guardStatus, status.state == .primary, !status.isSuspended, let fenceAt = status.fenceAt else { return }
         let left = fenceAt.since(now).inMilliseconds
         guard left < state.leases.durationMilliseconds / 3 else { return }
         effects.log(

@@ -50,6 +50,9 @@ struct ReportKey: Hashable, Sendable {
     private var pid: Int32?
     private var gone: Bool?
     private var lowered: [GuardLowering]?
+    private var isSuspended: Bool
+    private var storage: StorageHealth?
+    private var isCheckOverdue: Bool?
     private var isUp: Bool
     private var inRecovery: Bool?
     private var timeline: TimelineID?
@@ -76,6 +79,9 @@ struct ReportKey: Hashable, Sendable {
         pid = r.guardStatus?.postmasterPID
         gone = r.guardStatus?.allProcessesGone
         lowered = r.guardStatus?.lowered
+        isSuspended = r.guardStatus?.isSuspended == true
+        storage = r.facts?.storage
+        isCheckOverdue = r.isCheckOverdue
         isUp = r.facts?.server != nil
         inRecovery = r.facts?.server?.isInRecovery
         timeline = r.facts?.server?.timeline

@@ -78,6 +78,8 @@ struct ShutdownCoordinator: Sendable {
             effects.append(.mayStop("a restart hold is in force"))
         } else if now.since(stop.since) >= .seconds(5) {
             stop.isDone = true
+            // LE15: no daemon will ask for a lease, and the offline recovery commands need a server that has ended.
+            if guardStatus?.isSuspended == true { effects.append(.orderGuard(.stop(budgetMilliseconds: 0))) }
             effects.append(.mayStop("no restart hold within 5 s"))
         } else if holds, stop.askedAt.map({ now.since($0) >= .milliseconds(300) }) ?? true {
             stop.askedAt = now

@@ -137,6 +137,7 @@ struct ClusterViewBuilder {
         var view = PrimaryView(
             name: primary.node, token: primary.token, timeline: primary.timeline, phase: primary.phase.rawValue)
         view.lsn = reports[primary.node]?.report.facts?.server?.flushLSN
+        if guardStatus?.isSuspended == true { view.leaseRemainingSeconds = 0 }
         if agentContext.holdsLease, let deadline = guardStatus?.deadline {
             view.leaseRemainingSeconds = max(0, deadline.since(now).inSeconds)
         }
@@ -276,6 +277,7 @@ struct ClusterViewBuilder {
         } else if !v.raft.hasQuorum {
             h.status = "no_quorum"
             h.reasons = ["\(v.raft.votersReachable) of \(v.raft.voters) voters answer"]
+            if guardStatus?.isSuspended == true, let outage = facts?.outage { h.reasons.append(outage) }
         } else if identity.kind == .data, server == nil || facts?.refusesSessions == true {
             h.status = guardStatus?.postmasterPID == nil && facts?.dataDirectory != .present ? "starting" : "postgres_down"
             h.reasons = [facts?.outage ?? "PostgreSQL does not run (\(mine?.state ?? "unknown"))"]

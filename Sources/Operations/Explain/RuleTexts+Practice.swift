@@ -98,5 +98,6 @@ extension RuleTable {
         CH14 simulated: data left by an interrupted job is never started
         CH16 random commands: the cluster state stays within its limits
         CH17 simulated: message loss and delay alone never change the primary
+        CH18 simulated: a disturbance that leaves no other node better off causes no failover, restart or degradation
         """
 }

@@ -64,7 +64,7 @@ extension RuleTable {
         LE1 leases use the raw monotonic clock; a suspension of the holder's machine ends its lease
         LE2 timestamps are taken before sending and after receiving
         LE3 a lease is timed from before its request was sent
-        LE4 fencing starts before the lease expires and cannot be canceled
+        LE4 before the lease expires, the guard suspends or fences the server; fencing cannot be canceled
         LE5 a lease belongs to one incarnation of one guard
         LE6 the Raft leader accepts a lease request only from the current holder with the current fencing token
         LE7 a lease is granted after a quorum answers a heartbeat round that started after the request
@@ -73,15 +73,18 @@ extension RuleTable {
         LE10 a node releases its lease when its server has stopped and will not run again under this fencing token
         LE11 a fence is confirmed only when no server process remains
         LE12 a change that shortens the Raft leader's wait is committed only after the guard has lowered its own limit
+        LE13 a primary whose lease expires is suspended with SIGSTOP, and keeps its sessions
+        LE14 only a new lease for the same fencing token resumes a suspended primary
+        LE15 a suspended primary that cannot be resumed is killed without running again
         GU1 fencing is an immediate shutdown, followed by killing all server processes until none remains
         GU2 the lease deadline is enforced by a timer and by clock readings every 50 ms
         GU3 a server promoted by anything but the guard is fenced
         GU4 a guard never arms a fencing token that it has fenced
         GU5 at machine shutdown the server does a fast shutdown within the lease
         DE1 the postmaster exited
-        DE2 the primary's lease expired
+        DE2 the primary's lease expired; a failover starts if another node could take over
         DE3 the server is unresponsive although its process is alive
-        DE4 the primary's disk is stalled
+        DE4 the primary's disk is stalled; a failover starts after a timeout, if another node's disk works
         DE5 the disk is full, which does not cause a failover
         DE6 the disk has failed
         DE7 a replica is unresponsive or not streaming

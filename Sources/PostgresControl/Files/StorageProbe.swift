@@ -5,8 +5,6 @@ import Synchronization
 
 /// Writes and flushes a small file every 500 ms on a thread of its own, while the server runs (DE4-DE6).
 final class StorageProbe: Sendable {
-    /// A write that takes longer is a stall.
-    static let stallAfter: Duration = .seconds(2)
     private static let interval: useconds_t = 500_000
 
     private struct State: Sendable {
@@ -33,7 +31,7 @@ final class StorageProbe: Sendable {
         state.withLock { state in
             guard state.isEnabled else { return .healthy }
             if let beganAt = state.beganAt,
-                Deadline.now() - beganAt > StorageProbe.stallAfter.inMilliseconds * 1_000_000
+                Deadline.now() - beganAt > StorageHealth.stallThreshold.inMilliseconds * 1_000_000
             {
                 return .stalled
             }

@@ -143,7 +143,9 @@ package final class ProxyProcess {
             pgb_clock_stamp(&raw, &suspended)
             return gate.isOpen(at: ClockStamp(raw: raw, suspended: suspended))
         }
-        server = ProxyServer(settings: settings, deadline: isBeforeDeadline, roles: uplink.ask, observer: uplink.note)
+        server = ProxyServer(
+            settings: settings, deadline: isBeforeDeadline, suspensionTimeout: { [gate] in gate.suspensionTimeout }, roles: uplink.ask,
+            observer: uplink.note)
         configure(settings)
     }
 

@@ -10,6 +10,8 @@ struct SessionSurroundings: Sendable {
     let resolver: Resolver
     /// PX9: whether this node's primary may still be heard.
     let deadline: @Sendable () -> Bool
+    /// For how long its bytes are held after that (LE13).
+    let suspensionTimeout: @Sendable () -> Duration
     let observer: @Sendable (ProxyEvent) -> Void
 }
 

@@ -3,6 +3,8 @@ import NIOCore
 
 /// Passing bytes both ways with back-pressure: a side is read only while the other takes what was read (PX7).
 extension Session {
+    private static let leaseCheckInterval: Duration = .milliseconds(20)
+
     func join(_ server: Connection, target: RouteBoard.Target) {
         (self.server, self.target, hasKeepalive) = (server, target, false)
         server.onEvent = handleServer
@@ -16,7 +18,8 @@ extension Session {
         if move?.isParked == true { return leaveParkedServer() }
         switch event {
         case .drained: client.isThrottled = false
-        case .inputEnded: serverClosedInput()
+        // The end of the input waits behind the bytes that are held.
+        case .inputEnded: if leaseAwaitedSince == nil { serverClosedInput() }
         // The server's last words may still be read.
         case .input, .outputFailed: break
         }
@@ -29,7 +32,7 @@ extension Session {
         server.sink = serverRead
         (client.isThrottled, server.isThrottled) = (server.hasBacklog, client.hasBacklog)
         if server.inbox.readableBytes > 0 { server.consume().withUnsafeReadableBytes(serverRead) }
-        if server.hasInputEnded { return serverClosedInput() }
+        if server.hasInputEnded, leaseAwaitedSince == nil { return serverClosedInput() }
         judgeRelay()
     }
 
@@ -58,7 +61,7 @@ extension Session {
     // MARK: server to client
 
     private func serverRead(_ bytes: UnsafeRawBufferPointer) {
-        guard mayHearServer() else { return }
+        guard mayHearServer() else { return holdUntilLease(bytes) }
         relay.noteServerBytes(bytes)
         client.write(bytes)
         if client.hasBacklog { server?.isThrottled = true }
@@ -70,8 +73,31 @@ extension Session {
     /// Limit: bytes read before the deadline may leave after it when the client reads slowly.
     func mayHearServer() -> Bool {
         guard isOwnPrimary, !host.surroundings.deadline() else { return true }
-        cut(.deadline, .roleChange("the lease of this primary has ended"), mayExplain: phase == .login)
+        if phase == .login || host.surroundings.suspensionTimeout() == .zero { cutForLease() }
         return false
+    }
+
+    private func cutForLease() { cut(.deadline, .roleChange("the lease of this primary has ended"), mayExplain: phase == .login) }
+
+    /// LE14: a new lease for the same fencing token proves that no other primary has existed meanwhile, so the bytes are still true.
+    private func holdUntilLease(_ bytes: UnsafeRawBufferPointer) {
+        guard phase == .relaying, let server else { return }
+        server.sink = nil
+        server.collect(bytes)
+        guard leaseAwaitedSince == nil else { return }
+        leaseAwaitedSince = .now
+        checkLease()
+    }
+
+    private func checkLease() {
+        guard phase == .relaying, let target, let since = leaseAwaitedSince else { return }
+        if case .goes = board.verdict(target).fate { return judgeRelay() }
+        if host.surroundings.deadline() {
+            leaseAwaitedSince = nil
+            return beginRelay()
+        }
+        guard since.duration(to: .now) < host.surroundings.suspensionTimeout() else { return cutForLease() }
+        _ = host.loop.schedule(after: Session.leaseCheckInterval, checkLease)
     }
 
     // MARK: a new table, drain

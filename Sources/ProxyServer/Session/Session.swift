@@ -38,6 +38,8 @@ final class Session {
     var actsWhenIdle: Bool = false
     /// The bytes of this server count only before the lease's deadline (PX9).
     var isOwnPrimary: Bool = false
+    /// Set while the server's bytes are held for a new lease.
+    var leaseAwaitedSince: ContinuousClock.Instant?
     var hasKeepalive: Bool = false
     /// The key of BackendKeyData that the client has, and the one of its present server process.
     var cancelKeys: (original: [UInt8], current: [UInt8]) = ([], [])

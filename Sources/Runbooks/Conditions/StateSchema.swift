@@ -99,7 +99,7 @@ package struct StateSchema: Sendable {
     /// - Source: the state document, `StateDocument` in `Operations`.
     private static let choices = [
         "source": "live recorded simulated", "raft.digest_agreement": "agree disagree unknown", "synchronous.mode": "off quorum strict",
-        "nodes.state": "starting running streaming catching_up cloning rewinding stopped fenced failed unreachable",
+        "nodes.state": "starting running streaming catching_up cloning rewinding stopped suspended fenced failed unreachable",
         "nodes.sync": "none async potential quorum sync", "nodes.job.kind": "none clone rewind restore",
         "nodes.slots.kind": "physical logical",
         "nodes.raft.suffrage": "voter learner none", "vip.follows": "leader primary",

@@ -12,9 +12,12 @@ struct ProxyFixture: Sendable {
     let servers: [FakePostgres]
     let events: Watched<[ProxyEvent]>
     let deadline: Watched<Bool>
+    /// How often the proxy found the lease ended.
+    let refusedReads: Watched<Int>
 
     static func run(
         servers count: Int = 2, encryptionAnswer: String = "N", roles: [String: RoleCredentials] = [:],
+        suspensionTimeout: Duration = .zero,
         settings change: (inout ProxySettings) -> Void = { _ in },
         _ body: @Sendable (ProxyFixture) async throws -> Void
     ) async throws {
@@ -29,12 +32,19 @@ struct ProxyFixture: Sendable {
         change(&settings)
         let events = Watched<[ProxyEvent]>([])
         let deadline = Watched(true)
+        let refusedReads = Watched(0)
+        let isBeforeDeadline: @Sendable () -> Bool = {
+            let isOpen = deadline.value
+            if !isOpen { refusedReads.update { $0 += 1 } }
+            return isOpen
+        }
         let proxy = ProxyServer(
-            settings: settings, deadline: { deadline.value }, roles: { question, answer in answer(roles[question.role]) },
+            settings: settings, deadline: isBeforeDeadline, suspensionTimeout: { suspensionTimeout },
+            roles: { question, answer in answer(roles[question.role]) },
             observer: { event in events.update { $0.append(event) } })
         try proxy.configure(settings)
         proxy.listen(on: try Listener.open(settings))
-        let fixture = ProxyFixture(proxy: proxy, servers: servers, events: events, deadline: deadline)
+        let fixture = ProxyFixture(proxy: proxy, servers: servers, events: events, deadline: deadline, refusedReads: refusedReads)
         do {
             try await body(fixture)
         } catch {
