@@ -55,6 +55,9 @@ final class MessageChecker {
             requestSentAt[Renewal(machine: machine.index, daemon: request.daemon, sequence: request.sequence)] = machine.stamp
             machine.sim.faults?.reached(.leaseRequested, on: machine)
         case .node(.leaseGrant(let grant)): check(grant, of: machine)
+        case .node(.release(_, let token, _, _)):
+            guard let server = machine.postgres.server, server.token == token, server.phase == .primary else { return }
+            machine.sim.violate("LE10", "\(machine.name) releases token \(token) while its server exists")
         case .node(.pledge(let pledge)): check(pledge, of: machine)
         default: break
         }

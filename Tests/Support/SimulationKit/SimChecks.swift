@@ -73,7 +73,7 @@ package final class WriterChecker {
         for other in sim.machines where other.index != machine.index {
             guard let rival = other.postgres.server, rival.phase == .primary, rival.process.isAlive, !rival.isRogue else { continue }
             // A frozen machine's server executes nothing; its guard kills before it can again.
-            if other.isSuspended { continue }
+            if other.isSuspended || rival.isSuspended { continue }
             sim.violate(
                 "CH6",
                 "\(machine.name) became writable under token \(server.token?.description ?? "none") while \(other.name) is writable under \(rival.token?.description ?? "none")"
@@ -87,8 +87,21 @@ package final class WriterChecker {
         // A restored cluster adopts a server that keeps running.
         let adopted = sim.checks.newestState.barrier?.accepted
         for machine in sim.machines where !isOff && !machine.isSuspended && machine.name != adopted {
-            guard let server = machine.postgres.server, server.phase == .primary, let old = server.token, old < token else { continue }
+            guard let server = machine.postgres.server, server.phase == .primary, !server.isSuspended, let old = server.token, old < token
+            else { continue }
             sim.violate("LE8", "token \(token) is assigned while \(machine.name) is writable under \(old)")
+        }
+    }
+
+    /// LE14: a suspended server runs again only under a lease, and never after its token was replaced.
+    func resumed(_ machine: SimMachine, _ server: SimServer, _ sim: Simulation) {
+        sim.mark("resumed")
+        guard !isOff, let status = machine.guardian.core?.status else { return }
+        if let token = server.token, token < sim.checks.newestState.lastToken, sim.checks.newestState.barrier == nil {
+            sim.violate("CH6", "\(machine.name) runs again under token \(token), which was replaced")
+        }
+        if status.state != .primary || status.deadline.map({ $0.raw <= machine.stamp.raw }) == true {
+            sim.violate("LE14", "\(machine.name) runs again without a lease")
         }
     }
 

@@ -90,9 +90,28 @@ package final class SimFaults {
                 machine.resume()
                 sim.checks.writers.woke(sim)
             }
+        case .suspendAll:
+            for machine in sim.machines { machine.suspend() }
+            let duration = random.time(500...8000)
+            for machine in sim.machines {
+                sim.after(duration + random.time(0...50)) { [self] in
+                    machine.resume()
+                    sim.checks.writers.woke(sim)
+                }
+            }
+        case .cutAllLinks:
+            for machine in sim.machines { sim.network.isolate(machine.index) }
+            // The primary's link is not always the first to return.
+            let duration = random.time(500...8000)
+            for machine in sim.machines {
+                sim.after(duration + random.time(0...4000)) { [self] in if isActive { sim.network.heal(machine.index) } }
+            }
+        case .stallAllDisks:
+            let duration = random.time(1000...12_000)
+            for machine in sim.machines { machine.stallDisks(for: duration) }
         case .partition, .oneWay, .isolatePrimary, .isolateLeader, .mutePrimary: cut(fault, machine)
         case .stallDisk:
-            machine.postgres.stall(for: random.time(100...6000))
+            machine.postgres.stall(for: random.time(100...14_000))
             if random.chance(0.5) { machine.disk.stall(until: sim.now + random.time(50...2500)) }
         case .unkillable: machine.postgres.unkillableFor = random.time(100...3000)
         default: operate(fault, machine)

@@ -51,6 +51,8 @@ package final class SimGuard {
     func welcome(daemon life: Int) -> GuardStatus {
         daemonLife = life
         feed(.cluster(machine.cluster))
+        // An older program knows no suspension.
+        feed(.useSuspension(timeout: machine.programLevel < FeatureLevel.supported ? nil : sim.plan.settings.policy.suspensionTimeout))
         return core?.status ?? GuardStatus(incarnation: GuardIncarnation(rawValue: 0))
     }
 
@@ -87,6 +89,7 @@ package final class SimGuard {
             {
                 sim.violate("LE11", "the guard of \(machine.name) reports that all processes are gone, and some are left")
             }
+            if core?.status.fenceReason?.contains("(LE15)") == true { sim.mark("killed while suspended") }
             if let status = core?.status, status.state != before {
                 sim.tell(
                     "\(machine.name) guard \(status.state.rawValue) token \(status.token?.description ?? "none") \(status.fenceReason ?? "")"
@@ -112,6 +115,8 @@ package final class SimGuard {
         case .identifyStranger: pending.append(.strangerIdentified(machine.postgres.stranger))
         case .signalPostmaster(let signal): machine.postgres.signal(signal, token: core?.status.token)
         case .sweep(let kill): pending.append(.sweepResult(processesLeft: machine.postgres.sweep(kill: kill)))
+        case .suspendProcesses: pending.append(.suspensionResult(running: machine.postgres.suspendProcesses()))
+        case .resumeProcesses: machine.postgres.resumeProcesses()
         case .watchdog: break  // These machines have none.
         case .report(let report): self.report(report)
         case .saveState: saved = core?.saved

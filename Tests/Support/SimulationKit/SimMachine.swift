@@ -20,6 +20,7 @@ package final class SimMachine {
     let disk = SimDisk()
     package private(set) var isUp = false
     package private(set) var isSuspended = false
+    private var isDestroyed = false
     /// Milliseconds by which somebody moved its wall clock.
     package var wallClockStep: Int64 = 0
     /// It belongs to the cluster, or is to be added.
@@ -48,7 +49,7 @@ package final class SimMachine {
     package var stamp: ClockStamp { clock.stamp(at: sim.now) }
 
     package func boot() {
-        guard !isUp else { return }
+        guard !isUp, !isDestroyed else { return }
         isUp = true
         let rate = sim.random.real(sim.plan.clockRates)
         clock = SimClock(rate: rate, raw: sim.random.time(1000...9000), now: sim.now)
@@ -70,6 +71,12 @@ package final class SimMachine {
         client.reset()
     }
 
+    /// It never boots again.
+    func destroy() {
+        crash()
+        (isDestroyed, isWanted) = (true, false)
+    }
+
     package func suspend() {
         guard isUp, !isSuspended else { return }
         sim.tell("\(name) is suspended")
@@ -79,6 +86,12 @@ package final class SimMachine {
         daemon.process.freeze()
         guardian.process.freeze()
         postgres.freeze()
+    }
+
+    /// PostgreSQL's volume and the Raft directory.
+    func stallDisks(for duration: Int64) {
+        postgres.stall(for: duration)
+        disk.stall(until: sim.now + duration)
     }
 
     /// Takes a snapshot of the data volume. The returned function puts it back; call it while the machine is off.

@@ -17,7 +17,19 @@ extension SimPlan {
         plan.drawOperations(&random)
         plan.drawTiming(&random)
         if drawsNodeCount { plan.drawNodeCount(&counts) }
+        plan.drawDisturbances(&random)
         return plan
+    }
+
+    private mutating func drawDisturbances(_ random: inout SimRandom) {
+        if random.chance(0.3) { faults += [.cutAllLinks, .stallAllDisks, .suspendAll].filter { _ in random.chance(0.6) } }
+        if random.chance(0.2) { settings.policy.suspensionTimeout = .seconds(random.int(0...4)) }
+        guard !breaksClocks else { return }
+        losesMachine = nodes >= 3 && random.chance(0.2)
+        guard programLevels.isEmpty, settings.policy.suspensionTimeout == PolicySettings().suspensionTimeout, random.chance(0.3) else {
+            return
+        }
+        disturbances = (0..<2).compactMap { _ in random.pick(SimDisturbance.Kind.allCases).map { SimDisturbance(kind: $0, &random) } }
     }
 
     private mutating func drawNodeCount(_ random: inout SimRandom) {

@@ -10,7 +10,7 @@ package struct SimPlan: Sendable {
         case failover, switchover, pause, transfer, removeNode, stopDaemon, reinitialize
         case drain, fence, restartServer, takeHold, cancel
         case tag, reseed, revertData, compactLog, bulkLoad, pauseConsumer, schedule, breakReadiness, upgrade, finalizeUpgrade
-        case slowNetwork, lagThenLose, isolateThenFailover, outrunReplicas
+        case slowNetwork, lagThenLose, isolateThenFailover, outrunReplicas, cutAllLinks, stallAllDisks, suspendAll
 
         /// Drawn apart from the others, so that the seeds of named regressions stay what they were.
         static let orders: [Fault] = [.drain, .fence, .restartServer, .takeHold, .cancel]
@@ -71,6 +71,10 @@ package struct SimPlan: Sendable {
     package var slotAdvanceFailureRate = 0.0
     /// Between the moment the cluster is complete and the first fault.
     package var warmUpTime: Int64 = 0
+    /// Before the faults, one after another: the primary must ride out each of them.
+    package var disturbances: [SimDisturbance] = []
+    /// After the faults have healed, one machine is lost for good.
+    package var losesMachine = false
     package var faults: [Fault] = []
     /// The moments at which further faults are injected.
     package var moments: Set<Moment> = []

@@ -241,18 +241,46 @@ package final class SimPostgres {
     }
 
     package func freeze() {
+        server?.isHung = true
         server?.process.freeze()
         server?.frozenAt = sim.now
     }
     package func thaw() {
-        server?.frozenAt = nil
-        server?.process.thaw()
+        server?.isHung = false
+        runIfPossible()
+    }
+
+    /// LE13. - Returns: how many processes could still run. A server that cannot be killed ignores SIGSTOP too.
+    func suspendProcesses() -> Int {
+        guard let server, !server.isSuspended else { return 0 }
+        guard unkillableFor == 0 else { return 1 }
+        sim.tell("\(machine.name) postgres is suspended")
+        server.isSuspended = true
+        server.process.freeze()
+        server.frozenAt = server.frozenAt ?? sim.now
+        return 1
+    }
+
+    func resumeProcesses() {
+        guard let server, server.isSuspended else { return }
+        sim.tell("\(machine.name) postgres is resumed")
+        server.isSuspended = false
+        sim.checks.writers.resumed(machine, server, sim)
+        runIfPossible()
+    }
+
+    package var isSuspended: Bool { server?.isSuspended == true }
+
+    private func runIfPossible() {
+        guard let server, !server.isHung, !server.isSuspended else { return }
+        server.frozenAt = nil
+        server.process.thaw()
     }
     package func stall(for duration: Int64) {
         stalledSince = sim.now
         stalledUntil = sim.now + duration
     }
-    var isStalledForLong: Bool { sim.now < stalledUntil && sim.now - stalledSince > seconds(2) }
+    var isStalledForLong: Bool { sim.now < stalledUntil && sim.now - stalledSince > StorageHealth.stallThreshold.inNanoseconds }
     func daemonDied() { logicalSlots.daemonDied() }
 
     // MARK: Promotion

@@ -32,6 +32,7 @@ package struct SimRun: Sendable {
         if !sim.bringUp() {
             failure = "the cluster did not come up in 60 s: \(sim.complaint ?? "")"
         } else {
+            for disturbance in plan.disturbances { disturbance.run(in: sim) }
             if plan.hasConsumer { sim.startConsumer() }
             sim.run(for: plan.warmUpTime)
             sim.faults?.begin()
@@ -45,6 +46,7 @@ package struct SimRun: Sendable {
             if isWell { sim.checks.raft.compareAll(sim) } else { failure = "CH13: \(sim.complaint ?? "")" }
             if isWell, let primary = sim.primary { sim.judgeCommits(on: primary) }
             sim.consumer?.judge()
+            if isWell, plan.losesMachine { SimMachineLoss.run(in: sim) }
         }
         if failure != nil { for machine in sim.machines { sim.tell(machine.report) } }
         if let violation = sim.checks.violation { failure = violation.description }

@@ -33,6 +33,10 @@ final class SimServer {
     var isRogue = false
     /// Since when none of its processes works.
     var frozenAt: Int64?
+    /// A fault keeps it from running, whatever signals it gets.
+    var isHung = false
+    /// Its guard has sent it SIGSTOP (LE13).
+    var isSuspended = false
     /// Under which it was promoted or started in place.
     var token: FencingToken?
 
