@@ -2,7 +2,12 @@ import ClusterModel
 import NIOCore
 
 /// Keeps one lane to one peer connected: dials, waits, dials again. Used on the transport's event loop only.
+///
+/// RA27: when the connection stalls or ends, a `ReachabilityProbe` runs beside that, and its answer brings a new connection at once.
 final class LaneLink {
+    /// Limit: the kernel is asked at most this often whether the connection has stalled.
+    private static let stallCheckInterval: TimeAmount = .milliseconds(50)
+
     let address: PeerAddress
     let lane: PeerLane
     private(set) var connection: PeerConnection?
@@ -17,6 +22,9 @@ final class LaneLink {
     private var retry: Scheduled<Void>?
     /// Why the last attempt failed: the same reason is told once.
     private var lastFailure: BastionError?
+    /// Kept until the dial that follows its answer has ended, or a connection has opened.
+    private var probe: ReachabilityProbe?
+    private var nextStallCheck: NIODeadline = .distantPast
 
     init(_ address: PeerAddress, _ lane: PeerLane, core: TransportCore) {
         self.address = address
@@ -30,6 +38,7 @@ final class LaneLink {
         isStopped = true
         retry?.cancel()
         retry = nil
+        endProbe()
         connection?.close()
     }
 
@@ -38,6 +47,41 @@ final class LaneLink {
         guard !isStopped, !isDialling, connection == nil else { return }
         retry?.cancel()
         dial()
+    }
+
+    /// There is something to send to the peer: looks whether the connection still carries it.
+    func checkForStall() {
+        let now = NIODeadline.now()
+        guard probe == nil, now >= nextStallCheck, let connection else { return }
+        nextStallCheck = now + Self.stallCheckInterval
+        connection.readTCPInfo { [self] in if $0.isStalled { beginProbe(toPeerOf: connection) } }
+    }
+
+    private func beginProbe(toPeerOf lost: PeerConnection) {
+        guard !isStopped, probe == nil, let target = lost.remoteSocketAddress else { return }
+        probe = ReachabilityProbe(target: target, loop: core.loop) { [weak self] in self?.probeAnswered(at: target) }
+    }
+
+    private func endProbe() {
+        probe?.cancel()
+        probe = nil
+    }
+
+    /// A connection that has recovered by itself is kept, and a stalled one is used until another is open.
+    private func probeAnswered(at target: SocketAddress) {
+        var hasRecovered = false
+        connection?.readTCPInfo { hasRecovered = !$0.isStalled }
+        guard !hasRecovered else { return endProbe() }
+        let answered = probe
+        core.dial(host: address.host, port: address.port, resolved: target, purpose: lane.purpose, expected: address.memberID) {
+            [self] result in
+            guard probe === answered else {
+                if case .success(let surplus) = result { surplus.close() }
+                return
+            }
+            endProbe()
+            if case .success(let connection) = result { opened(connection) }
+        }
     }
 
     /// Dials once more where a new connection would prove more than the present one, which is used until then.
@@ -89,6 +133,7 @@ final class LaneLink {
         }
         (failures, lastFailure) = (0, nil)
         retry?.cancel()
+        endProbe()
         use(new)
         old?.onClose = nil
         old?.close()
@@ -98,8 +143,9 @@ final class LaneLink {
     private func use(_ connection: PeerConnection) {
         self.connection = connection
         connection.onWritable = { [self] _ in core.drain(address.memberID) }
-        connection.onClose = { [self] _ in
+        connection.onClose = { [self] closed in
             self.connection = nil
+            beginProbe(toPeerOf: closed)
             again()
         }
         core.drain(address.memberID)

@@ -37,6 +37,8 @@ final class PeerConnection: ChannelInboundHandler {
     private(set) var purpose: PeerPurpose?
     /// What the log calls the other side before its name is known.
     private(set) var remoteAddress = "unknown address"
+    /// Outlasts the socket.
+    private(set) var remoteSocketAddress: SocketAddress?
     /// Set when this side closes because the member id is contested (RA19).
     private(set) var wasRefused = false
     private(set) var failure: BastionError?
@@ -79,10 +81,10 @@ final class PeerConnection: ChannelInboundHandler {
 
     func flush() { context?.flush() }
 
-    /// How many packets the kernel has sent again on this connection.
-    func readRetransmissions(_ then: @escaping (UInt32) -> Void) {
+    /// What the kernel knows of this connection. `then` is called before this returns, or never if the socket is closed.
+    func readTCPInfo(_ then: @escaping (tcp_info) -> Void) {
         guard let socket = context?.channel as? any SocketOptionProvider else { return }
-        socket.getTCPInfo().assumeIsolated().whenSuccess { then($0.tcpi_total_retrans) }
+        socket.getTCPInfo().assumeIsolated().whenSuccess(then)
     }
 
     func send(_ frame: PeerFrame) {
@@ -157,6 +159,7 @@ final class PeerConnection: ChannelInboundHandler {
         guard phase == .starting, let context else { return }
         phase = .handshaking
         wasReached = true
+        remoteSocketAddress = context.remoteAddress
         remoteAddress = context.remoteAddress?.description ?? remoteAddress
         let limit = settings.handshakeTimeout
         timer = context.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(limit.inNanoseconds)) { [weak self] in
@@ -243,6 +246,12 @@ final class PeerConnection: ChannelInboundHandler {
         onClose?(self)
         (onOpen, onWritable, onClose, onFrame) = (nil, nil, nil, nil)
     }
+}
+
+extension tcp_info {
+    /// Two retransmissions or probes in a row are unacknowledged. The kernel of a slow or stopped process still acknowledges, and the
+    /// timeouts follow the round trip, so only the network or a dead machine causes this.
+    var isStalled: Bool { max(tcpi_retransmits, tcpi_probes) >= 2 }
 }
 
 /// What a connection asks the transport it belongs to.

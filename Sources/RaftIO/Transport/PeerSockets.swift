@@ -41,9 +41,9 @@ struct PeerSockets {
         }
     }
 
-    /// Connects; `configure` puts the handlers in. The name is resolved without blocking the loop.
+    /// Connects; `configure` puts the handlers in. The name is resolved without blocking the loop, unless `resolved` gives its address.
     func dial(
-        host: String, port: Int, configure: @escaping @Sendable (any Channel) throws -> Void
+        host: String, port: Int, resolved: SocketAddress?, configure: @escaping @Sendable (any Channel) throws -> Void
     ) -> EventLoopFuture<any Channel> {
         let bootstrap = ClientBootstrap(group: loop)
             .connectTimeout(.nanoseconds(settings.connectTimeout.inNanoseconds))
@@ -51,6 +51,7 @@ struct PeerSockets {
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try configure(channel) }
             }
+        if let resolved { return keepAlive(bootstrap).connect(to: resolved) }
         return keepAlive(bootstrap).connect(host: host, port: port)
     }
 

@@ -70,17 +70,17 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
 
     /// Connects and shakes hands, in one way after the other until one leads to proof; `completion` is called once, on the loop.
     func dial(
-        host: String, port: Int, purpose: PeerPurpose, expected: MemberID?,
+        host: String, port: Int, resolved: SocketAddress? = nil, purpose: PeerPurpose, expected: MemberID?,
         completion: @escaping (Result<PeerConnection, BastionError>) -> Void
     ) {
         var ways = shared.tls()?.clients.map { Optional($0) } ?? []
         if shared.tls()?.usesCertificates != true, ways.isEmpty || handlers.plain() != .refused { ways.append(nil) }
-        dial(ways[...], host: host, port: port, .dialler(purpose, expected: expected), completion)
+        dial(ways[...], host: host, port: port, resolved: resolved, .dialler(purpose, expected: expected), completion)
     }
 
     /// - Parameter ways: Not empty; nil is a connection without TLS.
     private func dial(
-        _ ways: ArraySlice<TLSContext?>, host: String, port: Int, _ role: PeerConnection.Role,
+        _ ways: ArraySlice<TLSContext?>, host: String, port: Int, resolved: SocketAddress?, _ role: PeerConnection.Role,
         _ completion: @escaping (Result<PeerConnection, BastionError>) -> Void
     ) {
         let connection = PeerConnection(role: role, gate: self, decoder: PeerFrameDecoder(), settings: settings)
@@ -93,10 +93,10 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
                 guard case .failure(let error) = result, !next.isEmpty, !isStopped, connection.wasReached, connection.tls?.sharedKey == nil,
                     error.code != .timeout
                 else { return completion(result) }
-                dial(next, host: host, port: port, role, completion)
+                dial(next, host: host, port: port, resolved: resolved, role, completion)
             }, eventLoop: loop)
         let sockets = PeerSockets(loop: loop, settings: settings)
-        sockets.dial(host: host, port: port) { [self] channel in
+        sockets.dial(host: host, port: port, resolved: resolved) { [self] channel in
             try add(held.value, to: channel, behind: held.value.tls)
         }.assumeIsolated().whenComplete { [self] result in
             switch result {
@@ -251,6 +251,7 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
     /// Writes what waits for a member, as far as its sockets take it.
     func drain(_ member: MemberID) {
         for lane in PeerLane.allCases {
+            links[member]?[lane]?.checkForStall()
             guard let connection = path(member, lane), connection.isWritable else { continue }
             let others = lane == .urgent ? detours(member, besides: connection) : []
             var wrote = false
@@ -269,7 +270,7 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
         guard settings.copiesOnLoss else { return [] }
         let now = rawNanoseconds()
         if losses[member, default: LossWatch()].isDue(at: now) {
-            connection.readRetransmissions { [self] in losses[member]?.note($0, on: connection.identity, at: now) }
+            connection.readTCPInfo { [self] in losses[member]?.note($0.tcpi_total_retrans, on: connection.identity, at: now) }
         }
         guard losses[member]?.isLossy(at: now) == true else { return [] }
         return connections.values.filter {
