@@ -1,4 +1,4 @@
-/// Elections (thesis 3.4, 3.6.1, 3.9, 4.2.3, 9.6; RA1 to RA3, RA16).
+/// Elections (thesis 3.4, 3.6.1, 3.9, 4.2.3, 9.6; RA1 to RA3, RA16, RA28).
 extension RaftNode {
     /// Acts as if the election timeout had fired. A server that may not lead does nothing.
     package mutating func campaign() { campaign(byTransfer: false) }
@@ -25,8 +25,21 @@ extension RaftNode {
     mutating func tickAsFollower() {
         electionElapsed += 1
         ticksSinceLeaderContact += 1
-        guard electionElapsed >= electionTimeout else { return }
-        campaign()
+        if state == .precandidate { precandidateTicks += 1 }
+        if electionElapsed >= electionTimeout {
+            campaign()
+        } else if let interval = preVoteRetryInterval, electionElapsed.isMultiple(of: interval) {
+            requestPreVotes()
+        }
+    }
+
+    /// nil unless a pre-vote is under way that is to be repeated.
+    var preVoteRetryInterval: Int? { state == .precandidate ? settings.preVoteRetryTicks : nil }
+
+    /// RA4. RA28: it asks for pre-votes at once, which raises no term and is ignored wherever another leader is heard.
+    mutating func stepDownWithoutQuorum() {
+        becomeFollower(term: term, leader: nil)
+        if settings.preVote, settings.preVoteRetryTicks != nil { campaign() }
     }
 
     mutating func drawElectionTimeout() {
@@ -49,7 +62,7 @@ extension RaftNode {
         state = .follower
         leader = newLeader
         votes = [:]
-        if newLeader != nil { ticksSinceLeaderContact = 0 }
+        if newLeader != nil { (ticksSinceLeaderContact, hasYielded) = (0, false) }
     }
 
     private mutating func leaveLeadership() {
@@ -63,6 +76,7 @@ extension RaftNode {
     }
 
     private mutating func becomePrecandidate() {
+        if state != .precandidate { precandidateTicks = 0 }
         state = .precandidate
         leader = nil
         drawElectionTimeout()
@@ -71,7 +85,23 @@ extension RaftNode {
             becomeCandidate(byTransfer: false)
             return
         }
+        requestPreVotes()
+    }
+
+    private mutating func requestPreVotes() {
         requestVotes(term: term.next, .init(lastIndex: log.lastIndex, lastTerm: log.lastTerm, preVote: true))
+    }
+
+    /// RA28: after a time without a quorum, the former leader probably returns at the same moment, and it has the virtual IP's sessions.
+    /// A member yields only once, or a slow network would never elect it.
+    private mutating func wonPreVote() {
+        let grace = settings.formerLeaderGraceTicks
+        guard settings.preVoteRetryTicks != nil, precandidateTicks >= grace, ledTerm != term, !hasYielded else {
+            return becomeCandidate(byTransfer: false)
+        }
+        becomeFollower(term: term, leader: nil)
+        hasYielded = true
+        electionTimeout = grace + generator.draw(settings.splitVoteRetryTicks)
     }
 
     /// The own vote travels like any other: it counts once it is durable (RA13).
@@ -88,7 +118,7 @@ extension RaftNode {
     }
 
     private mutating func requestVotes(term: Term, _ request: RaftMessage.VoteRequest) {
-        for voter in log.membership.voters where voter != id {
+        for voter in log.membership.voters where voter != id && votes[voter] == nil {
             send(.voteRequest(request), to: voter, term: term)
         }
     }
@@ -120,7 +150,7 @@ extension RaftNode {
         guard message.term == expectedTerm, votes[message.from] == nil else { return }
         votes[message.from] = response.granted
         switch Quorum.voteResult(voters: log.membership.voters, votes: votes) {
-        case .won: if state == .precandidate { becomeCandidate(byTransfer: false) } else { becomeLeader() }
+        case .won: if state == .precandidate { wonPreVote() } else { becomeLeader() }
         case .lost where state == .precandidate: becomeFollower(term: term, leader: nil)
         case .lost, .pending: if !response.granted { retrySoonAfterSplitVote() }
         }
@@ -145,6 +175,8 @@ extension RaftNode {
         heartbeatElapsed = 0
         roundElapsed = 0
         steadyTicks = 0
+        ticksBehindVoter = 0
+        (ledTerm, hasYielded) = (term, false)
         // The own-term entry goes to everybody at once and carries the first round.
         round = 1
         roundWanted = false

@@ -12,6 +12,8 @@ extension RaftNode {
     /// RA5: this server leads and an entry of its term is committed. Grants and decisions wait until it is applied as well.
     package var hasCommittedInTerm: Bool { state == .leader && commitIndex >= termStart }
     package var isTransferring: Bool { transfer != nil }
+    /// RA18: another voter's disk is ahead of this leader's, and not just for a moment. False in a stall that all disks share.
+    package var isDiskBehindVoter: Bool { state == .leader && ticksBehindVoter >= settings.diskLagTicks }
 
     /// The leader's view of the other members, empty elsewhere.
     package var progress: [ServerID: PeerProgress] {
@@ -34,7 +36,10 @@ extension RaftNode {
 
     /// After how many ticks this server has something to do although nobody says anything: a heartbeat or an election.
     package var ticksUntilDue: Int {
-        guard state == .leader else { return max(1, electionTimeout - electionElapsed) }
+        guard state == .leader else {
+            let untilRetry = preVoteRetryInterval.map { $0 - electionElapsed % $0 } ?? .max
+            return max(1, min(electionTimeout - electionElapsed, untilRetry))
+        }
         return max(1, min(heartbeatInterval - roundElapsed, isSteady ? heartbeatInterval : settings.heartbeatTicks - heartbeatElapsed))
     }
 

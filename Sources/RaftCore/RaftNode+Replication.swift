@@ -3,10 +3,12 @@ extension RaftNode {
     mutating func tickAsLeader() {
         for i in peers.indices { peers[i].ticksSinceContact += 1 }
         if settings.checkQuorum, votersInContact < Quorum.majority(of: log.membership.voters.count) {
-            becomeFollower(term: term, leader: nil)
+            stepDownWithoutQuorum()
             return
         }
         tickTransfer()
+        let durable = storage.durableIndex
+        ticksBehindVoter = peers.contains { $0.isVoter && $0.match > durable } ? ticksBehindVoter + 1 : 0
         heartbeatElapsed += 1
         roundElapsed += 1
         steadyTicks = isSteady ? steadyTicks + 1 : 0

@@ -32,6 +32,12 @@ package struct RaftNode: Sendable {
     var electionElapsed = 0
     var electionTimeout = 0
     var votes: [ServerID: Bool] = [:]
+    /// RA28: the latest term in which this server led, since its start.
+    var ledTerm: Term?
+    /// RA28: for how long this server has been a precandidate without a break.
+    var precandidateTicks = 0
+    /// RA28: it has waited for the former leader, and has known no leader since.
+    var hasYielded = false
     var assembly: SnapshotAssembly?
     var storage: StorageProgress
     var outbox: [RaftMessage] = []
@@ -48,6 +54,8 @@ package struct RaftNode: Sendable {
     var roundElapsed = 0
     /// For how long everybody has had everything, and answered in time.
     var steadyTicks = 0
+    /// RA18: for how long some voter has had more on its disk than this leader.
+    var ticksBehindVoter = 0
     var transfer: Transfer?
     /// The index of the own-term entry (RA5).
     var termStart = LogIndex.zero
@@ -168,6 +176,8 @@ extension RaftNode {
     private mutating func acceptHigherTerm(_ message: RaftMessage) -> Bool {
         switch message.body {
         case .voteRequest(let request):
+            // RA28: a leader that asks for votes has stepped down, however recently its heartbeats arrived.
+            if settings.preVoteRetryTicks != nil, message.from == leader { leader = nil }
             if isSticky && !request.transfer { return false }
             if !request.preVote { becomeFollower(term: message.term, leader: nil) }
         case .voteResponse(let response):
