@@ -85,6 +85,24 @@ import Testing
         #expect(!isHeld(lease.leaderClaim(isReady: true, now: at(1201))))
     }
 
+    @Test func `a leader that succeeds itself needs a new round, but does not wait again`() {
+        var lease = leading()
+        lease.completedRound(began: at(8000))
+        lease.stoppedLeading()
+        lease.succeededItself(at: at(10_000))
+        #expect(!isHeld(lease.leaderClaim(isReady: true, now: at(10_001))))
+        lease.completedRound(began: at(10_001))
+        #expect(lease.leaderClaim(isReady: true, now: at(10_002)) == .hold(until: at(13_001), outlivesDaemon: false))
+    }
+
+    @Test func `a leader that succeeds itself still completes the wait of its previous term`() {
+        var lease = leading()
+        lease.stoppedLeading()
+        lease.succeededItself(at: at(3000))
+        #expect(!lease.isEntitled(at: at(4089)))
+        #expect(lease.isEntitled(at: at(4090)))
+    }
+
     // MARK: follows: primary
 
     private func context(
@@ -106,6 +124,16 @@ import Testing
         #expect(claim(context(), at(100)) == .hold(until: at(3000), outlivesDaemon: false))
         #expect(!isHeld(claim(context(), at(3000))))
         #expect(!isHeld(claim(context(), at(100, suspended: 5))))
+    }
+
+    @Test func `a resumed primary holds it again at once, even under a short lease`() {
+        var lease = VirtualAddressLease(rule: .primary)
+        var short = context { $0.leaseDuration = .seconds(1) }
+        #expect(!isHeld(lease.primaryClaim(short, now: at(0))))
+        #expect(isHeld(lease.primaryClaim(short, now: at(2060))))
+        #expect(lease.primaryClaim(short, now: at(8000)) == .drop(reason: "the primary lease ended"))
+        short.deadline = at(10_000)
+        #expect(lease.primaryClaim(short, now: at(9001)) == .hold(until: at(12_000), outlivesDaemon: false))
     }
 
     @Test func `who is not primary, has no lease, or is being switched over does not hold it`() {

@@ -47,6 +47,18 @@ import Testing
         #expect(!old.address.isPresent)
     }
 
+    @Test(arguments: [VirtualAddressRule.leader, .primary], [2.0, 8.0, 30.0])
+    func `after a drop of all links its last owner has it again within 1.5 s`(rule: VirtualAddressRule, duration: Double) throws {
+        let sim = cluster(1, rule)
+        let old = try #require(owner(sim))
+        for machine in sim.machines { sim.network.isolate(machine.index) }
+        sim.run(for: seconds(duration))
+        sim.network.healAll()
+        sim.run(for: seconds(1.5))
+        #expect(owner(sim)?.name == old.name, "\(sim.story.last(40).joined(separator: "\n"))")
+        #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
+    }
+
     @Test(arguments: 1...6)
     func `a transfer of the lead hands it over within a second`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .leader)

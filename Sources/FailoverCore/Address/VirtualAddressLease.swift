@@ -3,10 +3,14 @@ import ClusterModel
 /// Whether this node may have the virtual address, and until when (VI1).
 ///
 /// `follows: leader`: from 1.03 V after it began to lead, or at once if its predecessor had given the address up before it
-/// handed over; until V after the beginning of its last complete round. `follows: primary`: under the primary lease.
+/// handed over; until V after the beginning of its last complete round. A leader that succeeds itself does not wait again.
+/// `follows: primary`: under the primary lease.
 ///
 /// - Safety: the proof of LE8 with a round in the place of a grant. A later leader shares a voter with every round of an earlier one,
 ///   so each such round began before the later leader was elected, and the later leader waits longer than V from there.
+/// - Safety: only a ready leader holds the address, and a ready leader's first entry is in the log of every later leader. If a leader's
+///   log ends with its own previous term when it is elected, no leader of a term in between was or will be ready. Only the leaders
+///   before that previous term remain, and the wait that began then covers them.
 package struct VirtualAddressLease: Sendable {
     /// V for `follows: leader`, and the least for `follows: primary`.
     package static let least = Duration.seconds(3)
@@ -15,6 +19,8 @@ package struct VirtualAddressLease: Sendable {
 
     package let rule: VirtualAddressRule
     private var leading: Leading?
+    /// `Leading.mayHoldAt` of the latest leadership that has ended.
+    private var formerMayHoldAt: ClockStamp?
     private var guarding: Guarding?
 
     private struct Leading: Sendable {
@@ -37,7 +43,16 @@ package struct VirtualAddressLease: Sendable {
         leading = Leading(mayHoldAt: now.advanced(by: wait))
     }
 
-    package mutating func stoppedLeading() { leading = nil }
+    /// Instead of `beganToLead`, when this node was elected with a log that ends in the term in which it last led.
+    package mutating func succeededItself(at now: ClockStamp) {
+        guard let mayHoldAt = leading?.mayHoldAt ?? formerMayHoldAt else { return beganToLead(at: now, predecessorGaveUp: false) }
+        leading = Leading(mayHoldAt: mayHoldAt)
+    }
+
+    package mutating func stoppedLeading() {
+        formerMayHoldAt = leading?.mayHoldAt
+        leading = nil
+    }
 
     /// - Parameter began: An instant before the round's first message was sent.
     package mutating func completedRound(began: ClockStamp) {

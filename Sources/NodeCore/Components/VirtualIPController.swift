@@ -35,6 +35,8 @@ struct VirtualIPController: Sendable {
     private var notice: Notice?
     /// The end of this leader's own log when it gave the address up.
     private var givenUpAt: LogIndex?
+    /// The latest term in which this daemon led.
+    private var ledTerm: Term?
     private var handOver: HandOver?
     private var releaseWaitsSince: ClockStamp?
 
@@ -169,7 +171,12 @@ struct VirtualIPController: Sendable {
         // address back, or somebody else led in between.
         let expected = Notice(term: raft.term.rawValue - 1, index: raft.lastIndex.rawValue - 1)
         let gaveUp = notice == expected
-        lease.beganToLead(at: now, predecessorGaveUp: gaveUp)
+        if !gaveUp, let ledTerm, raft.term(at: LogIndex(expected.index)) == ledTerm {
+            lease.succeededItself(at: now)
+        } else {
+            lease.beganToLead(at: now, predecessorGaveUp: gaveUp)
+        }
+        ledTerm = raft.term
         forgetRounds()
     }
 
