@@ -135,7 +135,7 @@ extension BastionNode {
 
     /// RA18, ST9: a leader whose own disk needs more than 1 s for a write hands over.
     private mutating func handOverOnStall() {
-        guard stalls.isDiskStalled(at: now), !raft.isTransferring,
+        guard stalls.isDiskStalled(at: now), raft.isDiskBehindVoter, !raft.isTransferring,
             leadership.mayTransfer(cooldown: .seconds(2), now: now)
         else { return }
         leadership.recordTransferAttempt(now: now)
