@@ -228,14 +228,19 @@ package struct PrimaryView: Sendable, Codable, Hashable {
     /// `assigned serving ended`
     package var phase: String
     package var lsn: LSN?
-    /// Known on the holder's node only.
+    /// Known on the holder's node only, and only of a timed lease.
     package var leaseRemainingSeconds: Double?
+    /// LE12: set on the holder's node while the lease has no end.
+    package var isLeaseEndless: Bool?
     package init(name: NodeName, token: FencingToken, timeline: TimelineID, phase: String) {
         self.name = name
         self.token = token
         self.timeline = timeline
         self.phase = phase
     }
+
+    /// Time left on the lease of the node that made this view: 0 without one, and infinite if it has no end.
+    package var localLeaseSeconds: Double { leaseRemainingSeconds ?? (isLeaseEndless == true ? .infinity : 0) }
 }
 
 package struct PauseView: Sendable, Codable, Hashable {

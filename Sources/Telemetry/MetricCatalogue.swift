@@ -41,7 +41,7 @@ package enum MetricCatalogue {
         .init("postgres_readiness_problems", .gauge, "Problems that would fail the next session, reload, restart or promotion here."),
         .init("postgres_settings_differing", .gauge, "Settings that differ from the primary's and would change behavior after a failover."),
         .init("postgres_is_primary", .gauge, "1 while the local PostgreSQL is primary and holds the lease."),
-        .init("primary_lease_remaining_seconds", .gauge, "Time left on the lease this node holds."),
+        .init("primary_lease_remaining_seconds", .gauge, "Time left on the lease this node holds; +Inf if it has no end."),
     ]
 
     static let changes: [MetricDefinition] = [

@@ -27,6 +27,17 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `X09 a lease without an end is a lease, and an unknown one is none (LE12)`(isEndless: Bool) async throws {
+        let gateway = example { view in
+            view.primary?.leaseRemainingSeconds = nil
+            view.primary?.isLeaseEndless = isEndless ? true : nil
+        }
+        for path in primary + ["/read-only", "/readiness", "/readyz"] {
+            #expect(await TestAPI(gateway).send("GET", path).status == (isEndless ? 200 : 503), "\(path)")
+        }
+    }
+
     @Test func `X09 replica routes, with lag and replication state`() async throws {
         #expect(await TestAPI().send("GET", "/replica").status == 503)
         #expect(await replica().send("GET", "/replica").status == 200)

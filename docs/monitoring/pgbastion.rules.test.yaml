@@ -714,6 +714,18 @@ tests:
         alertname: PGBastionLeaseLow
         exp_alerts: []
 
+  - name: "PGBastionLeaseLow 3: quiet with a lease that has no end"
+    interval: 15s
+    input_series:
+      - series: 'pgbastion_primary_lease_remaining_seconds{cluster="main",instance="n1"}'
+        values: 'Inf Inf Inf Inf Inf Inf Inf Inf Inf'
+      - series: 'pgbastion_postgres_is_primary{cluster="main",instance="n1"}'
+        values: '1x8'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: PGBastionLeaseLow
+        exp_alerts: []
+
   - name: "PGBastionApiSlow 1: fires"
     interval: 1m
     input_series:

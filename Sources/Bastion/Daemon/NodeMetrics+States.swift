@@ -35,12 +35,12 @@ extension NodeMetrics {
 
     private func setServer(_ view: ClusterView) {
         let mine = view.node(named: view.node)
-        let isHolder = view.primary?.name == view.node && (view.primary?.leaseRemainingSeconds ?? 0) > 0
+        let leaseSeconds = view.primary?.localLeaseSeconds ?? 0
         registry.gauge("postgres_up").set(mine?.isInRecovery != nil && mine?.state != "unreachable")
         registry.gauge("postgres_readiness_problems").set(Double(mine?.readiness?.problems.count ?? 0))
         registry.gauge("postgres_settings_differing").set(Double(mine.map(view.settingsDifferences)?.count(where: \.changesBehavior) ?? 0))
-        registry.gauge("postgres_is_primary").set(mine?.role == .primary && isHolder)
-        registry.gauge("primary_lease_remaining_seconds").set(isHolder ? view.primary?.leaseRemainingSeconds ?? 0 : 0)
+        registry.gauge("postgres_is_primary").set(mine?.role == .primary && leaseSeconds > 0)
+        registry.gauge("primary_lease_remaining_seconds").set(leaseSeconds)
     }
 
     private func setChanges(_ view: ClusterView) {

@@ -19,10 +19,10 @@ struct PatroniView: Sendable {
 
     // MARK: Roles
 
-    /// Only while this node holds the lease: its remaining time is known on the holder's node alone.
+    /// Only while this node holds the lease.
     var isPrimary: Bool {
         guard let primary = view.primary, primary.name == view.node, primary.phase == "serving", !view.splitBrain else { return false }
-        return (primary.leaseRemainingSeconds ?? 0) > 0
+        return primary.localLeaseSeconds > 0
     }
 
     /// Without a Raft leader this node may not know that another one has become the source.
