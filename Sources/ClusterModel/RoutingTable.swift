@@ -25,6 +25,10 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     package var upgradeHoldLimit: Duration?
     /// AG27: the id of a major upgrade that waits for open transactions. Its sessions do not move: they end with their server.
     package var drainingUpgrade: String?
+    /// PX7: the replicas that do not report although this node hears a Raft leader; nil if there are none.
+    package var silentReplicas: [NodeName]?
+    /// PX7: the primary's settings, which the proxy applies to its own clients; nil while they are unknown.
+    package var clientTimeouts: TCPTimeouts?
 
     /// PX14: the id of the operation that waits for sessions to become idle.
     package var drainingOperation: String? { switchover?.id ?? drainingUpgrade }

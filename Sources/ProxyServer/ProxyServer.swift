@@ -28,6 +28,7 @@ final class ProxyServer: Sendable {
     /// Takes the sockets over. The first loop accepts, and gives each client to the loop with the fewest.
     func listen(on listeners: [Listener]) {
         board.listeners = listeners
+        for listener in listeners { SocketOptions.setClientTimeouts(TCPTimeouts(settings: [:]), on: listener) }
         let (first, loops) = (loops[0], loops)
         first.loop.execute {
             first.acceptors = listeners.map { listener in
@@ -71,7 +72,11 @@ final class ProxyServer: Sendable {
     /// A table that changes nothing costs a comparison; one with a lower epoch than the table in force is ignored (PR5).
     func apply(_ table: RoutingTable) {
         guard board.replace(with: table) else { return }
-        everywhere { $0.tableChanged() }
+        everywhere { host in
+            host.serverTimeouts.note(silentReplicas: table.silentReplicas ?? [], at: .now)
+            host.tableChanged()
+        }
+        if let timeouts = table.clientTimeouts { for listener in listeners { SocketOptions.setClientTimeouts(timeouts, on: listener) } }
         // PX3: sessions of a drained server end when they are idle, at the latest after this time.
         let first: LoopSessions = loops[0]
         for (node, limit) in board.beginDrains(board.policy.settings.drainTimeout) {

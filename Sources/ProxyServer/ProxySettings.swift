@@ -33,12 +33,14 @@ package struct ProxySettings: Sendable, Codable, Hashable {
     package var holdLimit: Duration = .seconds(5)
     /// How long a switchover may wait for open transactions; new sessions are held for that much longer (PX14).
     package var switchoverDrainTimeout: Duration = .zero
-    /// The first packet must be complete within this time (PX5).
-    package var startupTimeout: Duration = .seconds(10)
+    /// For the first packet (PX5), and again for the login on a server; as PostgreSQL's default `authentication_timeout`.
+    package var startupTimeout: Duration = .seconds(60)
     /// How many sessions more than the emptiest replica one may have and still get those of a client it knows (PX4).
     package var sessionsTogether: Int = 8
-    /// A server that has not acknowledged sent bytes for this long is given up.
+    /// A replica that neither the cluster nor a session has heard for this long is given up.
     package var deadServerAfter: Duration = .seconds(15)
+    /// Any server that a session has not heard for this long is given up.
+    package var deadServerTimeout: Duration?
     package var tlsMode: ProxyTLSMode = .auto
     package var tlsFiles: TLSFiles?
     /// Clients from these networks must begin with a PROXY header (PX12).

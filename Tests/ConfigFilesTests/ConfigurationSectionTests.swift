@@ -16,6 +16,7 @@ import Testing
         #expect(all.raft.tls == nil)
         #expect(all.proxy.drainTimeout == .seconds(30))
         #expect(all.proxy.connectTimeout == .seconds(5))
+        #expect(all.proxy.deadServerTimeout == .seconds(900))
         #expect(all.proxy.replicaMaxLag.bytes == 16 << 20)
         #expect(!all.proxy.pool.isEnabled)
         #expect(all.vip == nil)

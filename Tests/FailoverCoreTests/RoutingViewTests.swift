@@ -110,6 +110,25 @@ import Testing
         #expect(!table(["a": true, "b": nil, "c": true]).isPlain)
     }
 
+    @Test func `only a replica counts as silent, and only while a Raft leader is heard (PX7)`() {
+        #expect(view().table.silentReplicas == nil)
+        #expect(view { $0.reports[name("b")] = nil }.table.silentReplicas == [name("b")])
+        var late = view { $0.now = $0.now.advanced(by: .seconds(3)) }
+        #expect(late.table.silentReplicas == [name("b"), name("c")])
+        late.isCutOff = true
+        #expect(late.table.silentReplicas == nil)
+    }
+
+    @Test func `clients get the TCP settings of the primary (PX7)`() {
+        #expect(view().table.clientTimeouts == nil)
+        let table = view { view in
+            view.reports[name("a")]?.report.facts?.readiness = Readiness(settings: ["tcp_keepalives_idle": "120"])
+            view.reports[name("b")]?.report.facts?.readiness = Readiness(settings: ["tcp_keepalives_count": "2"])
+        }.table
+        #expect(table.clientTimeouts?.keepaliveIdleSeconds == 120)
+        #expect(table.clientTimeouts?.keepaliveCount == 0)
+    }
+
     /// As `w` sees a healthy cluster.
     private func view(_ change: (inout RoutingView) -> Void = { _ in }) -> RoutingView {
         var reports: [NodeName: TimedReport] = [:]

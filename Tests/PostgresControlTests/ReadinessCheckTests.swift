@@ -66,11 +66,13 @@ struct ReadinessCheckTests {
                 let node = nodes[0]
                 try await node.bootstrap()
                 let file = node.input.dataDirectory + "/postgresql.auto.conf"
+                try Self.append("tcp_keepalives_idle = '2min'", to: file)
                 try Self.append("timezone = 'Europe/Berlin'\nstatement_timeout = '1h'\nssl_passphrase_command = 'echo hunter2'", to: file)
                 #expect(node.server.query("SELECT pg_reload_conf()") == "t")
                 #expect(await Eventually.holds { await node.adapter.facts().readiness?.settings?["TimeZone"] == "Europe/Berlin" })
                 let settings = await node.adapter.facts().readiness?.settings ?? [:]
                 #expect(settings["statement_timeout"] == "1h" && settings["port"] == nil && !"\(settings)".contains("hunter2"))
+                #expect(TCPTimeouts(settings: settings).keepaliveIdleSeconds == 120)
 
                 try Self.append("session_preload_libraries = 'absent'", to: file)
                 #expect(node.server.query("SELECT pg_reload_conf()") == "t")

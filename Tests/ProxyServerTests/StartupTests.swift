@@ -44,7 +44,7 @@ import Testing
     }
 
     @Test func `garbage is answered with 08P01 and the port goes on (fuzz, 200 seeds)`() async throws {
-        try await ProxyFixture.run(settings: { $0.startupTimeout = .milliseconds(300) }) { fixture in
+        try await ProxyFixture.run { fixture in
             fixture.proxy.apply(fixture.table())
             for seed in UInt64(1)...200 {
                 var random = SeededGenerator(seed: seed)

@@ -60,7 +60,7 @@ extension ScenarioTests.ThreeNodes {
             }
         }
 
-        /// Every client gets in; one whose startup packet is not complete within 10 s is sent away.
+        /// Every client gets in; one whose startup packet is not complete within 60 s is sent away.
         private func besiegeProxy(_ scene: Scene) async throws {
             let siege = try Siege(scene)
             let count = Crowd.largest(of: 10_000)

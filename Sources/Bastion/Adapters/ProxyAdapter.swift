@@ -139,6 +139,7 @@ extension NodeConfiguration {
         settings.threads = proxy.threads ?? ProxyCapacity.threads
         settings.maxSessions = proxy.maxSessions ?? ProxyCapacity.sessions
         (settings.connectTimeout, settings.drainTimeout) = (proxy.connectTimeout, proxy.drainTimeout)
+        settings.deadServerTimeout = proxy.deadServerTimeout
         (settings.switchoverDrainTimeout, settings.movesSessions) = (proxy.switchoverDrainTimeout, proxy.movesSessions)
         (settings.tlsMode, settings.loadBalancers) = (proxy.tlsMode, proxy.loadBalancers)
         let generated: TLSContext.Identity = TLSContext.Identity(certificate: ownCertificates.certificate, key: ownCertificates.key)

@@ -10,6 +10,8 @@ extension NodeConfiguration {
         package var bindAddresses: [IPAddress] = []
         package var drainTimeout = Duration.seconds(30)
         package var connectTimeout = Duration.seconds(5)
+        /// About as long as Linux retransmits by default.
+        package var deadServerTimeout: Duration = .seconds(900)
         package var replicaMaxLag = SizeValue(bytes: 16 << 20)
         package var switchoverDrainTimeout: Duration = .seconds(3)
         package var movesSessions: Bool = false
@@ -92,6 +94,9 @@ extension ConfigurationKey {
             "proxy.drain_timeout", \.proxy.drainTimeout, .duration(.zero ... .seconds(86400)),
             "time for sessions to end when a node is drained"),
         Self("proxy.connect_timeout", \.proxy.connectTimeout, .duration(.milliseconds(10) ... .seconds(600)), "server connection timeout"),
+        Self(
+            "proxy.dead_server_timeout", \.proxy.deadServerTimeout, .duration(.seconds(15) ... .seconds(900)),
+            "a session ends when its server's machine has been unreachable for this long", .reload),
         Self("proxy.replica_max_lag", \.proxy.replicaMaxLag, .size, "a replica further behind leaves the rotation", .cluster),
         Self(
             "proxy.switchover_drain_timeout", \.proxy.switchoverDrainTimeout, .duration(.zero ... .seconds(30)),

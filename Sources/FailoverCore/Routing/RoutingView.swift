@@ -35,6 +35,8 @@ package struct RoutingView: Sendable {
         table.upgradeHoldLimit = holdingUpgrade.map { .milliseconds($0.maxPauseMilliseconds) }
         if let upgrade = holdingUpgrade, upgrade.phase == .hold || upgrade.phase == .stop { table.drainingUpgrade = upgrade.id }
         table.replicas = replicas.map(backend)
+        table.silentReplicas = silentReplicas
+        table.clientTimeouts = clientTimeouts
         let encryption = state.dataNodes.compactMap { reports[$0.name]?.report.facts?.server?.encryption }.filter(\.isOn)
         table.isPlain = !encryption.isEmpty && encryption.allSatisfy { $0.isForMembers == true }
         for node in state.dataNodes where node.drained && node.name != state.primary?.node {
@@ -99,7 +101,7 @@ package struct RoutingView: Sendable {
         // Its lag in bytes says nothing about the age of its data: a segment may take hours to fill.
         if state.isTaggedNostream(node.name) { return "tagged nostream" }
         guard let timed = reports[node.name] else { return "no report yet" }
-        guard now.since(timed.at) <= .seconds(2) else { return "silent" }
+        guard !isSilent(node.name) else { return "silent" }
         guard timed.report.isStreaming else { return "not streaming" }
         guard timed.report.facts?.refusesSessions != true else { return "takes no new connections" }
         guard let lag = lagBytes(node.name) else { return "lag unknown" }
@@ -107,6 +109,19 @@ package struct RoutingView: Sendable {
     }
 
     private var replicas: [NodeRecord] { state.dataNodes.filter { reasonOutOfRotation($0) == nil } }
+
+    private func isSilent(_ node: NodeName) -> Bool { reports[node].map { now.since($0.at) > .seconds(2) } ?? true }
+
+    /// Without a Raft leader, silence says nothing about a single node.
+    private var silentReplicas: [NodeName]? {
+        let names = state.dataNodes.map(\.name).filter { $0 != state.primary?.node && isSilent($0) }
+        return isCutOff || names.isEmpty ? nil : names
+    }
+
+    private var clientTimeouts: TCPTimeouts? {
+        guard let node = state.primary?.node ?? state.standby?.source else { return nil }
+        return reports[node]?.report.facts?.readiness?.settings.map(TCPTimeouts.init)
+    }
 
     /// The primary's last known position minus the replica's replayed one; nil when either is unknown.
     package func lagBytes(_ node: NodeName) -> UInt64? {

@@ -31,13 +31,14 @@ struct ReadinessQuery: Sendable {
         var values: [String: String]
     }
 
-    /// Settings that our own session overrides (source `client`) are taken from the files.
+    /// Settings that our own session overrides (source `client`) are taken from the files. On a Unix socket, `tcp_*` always read as 0.
     static let settingsBatch: String = """
         SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR';
         WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting FROM pg_file_settings WHERE applied),
           chosen AS (SELECT s.name, s.vartype, s.boot_val,
-              CASE WHEN s.source = 'client' THEN f.setting ELSE s.setting END AS raw,
-              CASE WHEN s.source = 'client' THEN f.setting ELSE current_setting(s.name) END AS shown
+              CASE WHEN s.source = 'client' THEN f.setting WHEN s.name ^@ 'tcp_' THEN s.reset_val ELSE s.setting END AS raw,
+              CASE WHEN s.source = 'client' THEN f.setting WHEN s.name ^@ 'tcp_' THEN s.reset_val
+                ELSE current_setting(s.name) END AS shown
             FROM pg_settings s LEFT JOIN files f ON f.name = lower(s.name)
             WHERE s.source IN ('configuration file', 'command line', 'client'))
         SELECT name, CASE WHEN vartype = 'string' AND name ~ '\(secretPattern)' THEN 'set' ELSE left(shown, 200) END

@@ -55,7 +55,7 @@ package struct Listener: Sendable {
         if !endpoint.isIPv4 { SocketOptions.set(descriptor, level: IPPROTO_IPV6, name: IPV6_V6ONLY, to: 1) }
         // Accepted sockets inherit these, which saves system calls for each client.
         SocketOptions.disableNagle(descriptor)
-        SocketOptions.enableKeepalive(descriptor)
+        SocketOptions.set(descriptor, level: SOL_SOCKET, name: SO_KEEPALIVE, to: 1)
         if endpoint.withSocketAddress({ bind(descriptor, $0, $1) }) == 0, Glibc.listen(descriptor, 4_096) == 0 { return descriptor }
         close(descriptor)
         return nil

@@ -78,6 +78,11 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
             state: .cannotConnectNow, message: "the login did not finish within \(seconds) s",
             hint: "Try again; `pgbastion status` shows the state of the server.")
     }
+    static func noAnswer(from node: String, after seconds: Int64) -> ProxyRefusal {
+        ProxyRefusal(
+            state: .cannotConnectNow, message: "server \"\(node)\" did not answer within \(seconds) s",
+            hint: "Try again; `pgbastion status` shows the state of the server.")
+    }
     /// - Parameter what: What the server's node did not tell.
     static func lookupFailed(of what: String, on node: String) -> ProxyRefusal {
         ProxyRefusal(

@@ -2,8 +2,6 @@
 struct RelayState {
     /// TLS or GSSAPI encryption passes through, so no message can be seen.
     let isOpaque: Bool
-    /// The client has sent something since the server was last heard.
-    private(set) var clientSpoke: Bool = false
     private(set) var clientSaidGoodbye: Bool = false
 
     private var client: MessageWalk = MessageWalk()
@@ -28,7 +26,6 @@ struct RelayState {
     var isIdle: Bool { !isOpaque && !isInFlight && !isInTransaction && !client.isInside && !server.isInside }
 
     mutating func noteServerBytes(_ bytes: UnsafeRawBufferPointer) {
-        clientSpoke = false
         guard !isOpaque else { return }
         var walk: MessageWalk = server
         walk.pass(bytes) { kind, body, isLast in if isLast { noteAnswer(kind, lastByte: body.last) } }
@@ -49,7 +46,6 @@ struct RelayState {
     }
 
     mutating func noteClientBytes(_ bytes: UnsafeRawBufferPointer, statements: StatementWatcher? = nil) {
-        clientSpoke = true
         guard !isOpaque else { return }
         var walk: MessageWalk = client
         walk.pass(bytes) { kind, body, isLast in

@@ -24,6 +24,7 @@ final class LoopSessions: @unchecked Sendable {
     /// Clients that have been given to this loop and are not closed.
     let load: Atomic<Int> = Atomic(0)
     var acceptors: [Acceptor] = []
+    var serverTimeouts: ServerTimeouts = ServerTimeouts()
 
     private var sessions: [ObjectIdentifier: Session] = [:]
     private var liveness: LoopTimer?
@@ -105,13 +106,14 @@ final class LoopSessions: @unchecked Sendable {
 
     // MARK: dead servers
 
-    /// Looks for servers that no longer acknowledge, a third of the limit apart, while there are sessions.
+    /// Looks for servers that no longer acknowledge, a third of the shortest timeout apart, while there are sessions.
     private func watch() {
         guard liveness == nil, onEmptied == nil, !sessions.isEmpty else { return }
-        let limit: Duration = board.policy.settings.deadServerAfter
-        liveness = loop.schedule(after: limit / 3) {
+        let settings = board.policy.settings
+        liveness = loop.schedule(after: settings.deadServerAfter / 3) {
             self.liveness = nil
-            for session in self.sessions.values { session.checkServer(deadAfter: limit) }
+            let now = ContinuousClock.now
+            for session in self.sessions.values { session.checkServer(timeouts: self.serverTimeouts, settings: settings, at: now) }
             self.watch()
         }
     }

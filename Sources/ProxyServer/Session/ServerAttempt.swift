@@ -4,9 +4,6 @@ import NIOCore
 
 /// One attempt to get a session's client into a server: admission, connection and authentication, up to the first ReadyForQuery.
 final class ServerAttempt {
-    /// Limit: as PostgreSQL's default `authentication_timeout`, which does not run while the proxy itself asks for the password.
-    private static let timeout: Duration = .seconds(60)
-
     /// The proxy's own check of the password, while it runs.
     private(set) var passwordCheck: Conversation?
 
@@ -26,7 +23,12 @@ final class ServerAttempt {
     private var node: NodeName { target.backend.node }
 
     func start() {
-        session.startTimer(Self.timeout) { [session] in session.refuse(.loginTimedOut(after: Self.timeout.components.seconds)) }
+        // The server's `authentication_timeout` runs neither while it is suspended nor while the proxy itself asks for the password.
+        let timeout = session.settings.startupTimeout
+        session.startTimer(timeout) { [self] in
+            let seconds = timeout.components.seconds
+            session.refuse(dialer == nil ? .loginTimedOut(after: seconds) : .noAnswer(from: node.rawValue, after: seconds))
+        }
         host.surroundings.resolver.resolve(target.backend, on: host.loop) { [self] endpoints in
             guard !isCanceled else { return }
             guard let first = endpoints.first else { return session.connectFailed() }

@@ -128,12 +128,12 @@ extension Session {
         if phase == .ended { lingerThenClose() }
     }
 
-    /// Looks whether the server of a client that waits for an answer still acknowledges. Keepalive begins here too, which spares short
-    /// sessions four system calls.
-    func checkServer(deadAfter limit: Duration) {
-        guard let server else { return }
-        if !hasKeepalive { SocketOptions.enableKeepalive(server.descriptor) }
+    /// Looks whether the server still acknowledges. Keepalive begins here too, which spares short sessions four system calls.
+    func checkServer(timeouts: ServerTimeouts, settings: ProxySettings, at now: ContinuousClock.Instant) {
+        guard let server, let target else { return }
+        if !hasKeepalive { SocketOptions.enableServerProbes(server.descriptor) }
         hasKeepalive = true
-        if relay.clientSpoke, PeerSigns.read(server.descriptor)?.showDeath(after: limit) == true { cut(.serverLost, lost) }
+        guard let timeout = timeouts.timeout(of: target.backend.node, settings: settings, at: now) else { return }
+        if PeerSigns.read(server.descriptor)?.showDeath(after: timeout) == true { cut(.serverLost, lost) }
     }
 }

@@ -14,6 +14,8 @@ struct FakePostgres: Sendable {
         var queries: [String] = []
         var bytesReceived = 0
         var inputsClosed = 0
+        /// It accepts connections and answers nothing.
+        var isSuspended: Bool = false
     }
     let name: NodeName
     let record: Watched<Record>
@@ -66,6 +68,7 @@ private final class FakeSession: ChannelInboundHandler {
         var bytes = unwrapInboundIn(data)
         let count = bytes.readableBytes
         record.update { $0.bytesReceived += count }
+        if record.value.isSuspended { return }
         if !isStarted, buffer.readableBytes == 0, bytes.readableBytesView.first == 0x16 { isEncrypted = true }
         if isEncrypted { return context.writeAndFlush(data, promise: nil) }  // echoes what it cannot read
         buffer.writeBuffer(&bytes)
