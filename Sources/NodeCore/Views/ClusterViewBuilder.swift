@@ -137,10 +137,10 @@ struct ClusterViewBuilder {
         var view = PrimaryView(
             name: primary.node, token: primary.token, timeline: primary.timeline, phase: primary.phase.rawValue)
         view.lsn = reports[primary.node]?.report.facts?.server?.flushLSN
-        if agentContext.holdsLease, guardStatus?.mode == .sole { view.isLeaseEndless = true }
         if agentContext.holdsLease, let deadline = guardStatus?.deadline {
             view.leaseRemainingSeconds = max(0, deadline.since(now).inSeconds)
         }
+        if agentContext.holdsLease, guardStatus?.mode == .sole { view.isLeaseEndless = true }
         return view
     }
 
