@@ -141,6 +141,7 @@ struct ClusterViewBuilder {
         if agentContext.holdsLease, let deadline = guardStatus?.deadline {
             view.leaseRemainingSeconds = max(0, deadline.since(now).inSeconds)
         }
+        if agentContext.holdsLease, guardStatus?.mode == .sole { view.isLeaseEndless = true }
         return view
     }
 
