@@ -23,7 +23,7 @@ import Testing
         try #require(try await run("create", input.adding(["offline": .bool(true)])).data["path"]?.string)
     }
 
-    @Test(arguments: ["f5197ee", "a2fb647"])
+    @Test(arguments: ["f5197ee", "a2fb647", "d4b8510"])
     func `an archive of a released version opens on a machine without configuration`(release: String) async throws {
         let directory = "/" + #filePath.split(separator: "/").dropLast(2).joined(separator: "/") + "/ReleasedArchives/" + release
         let archive = try await ArchiveLookup(location: directory, identity: nil, configuration: nil).open("latest")

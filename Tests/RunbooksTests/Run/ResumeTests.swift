@@ -138,7 +138,7 @@ import Testing
         #expect(try await run.resume().status == .succeeded)
     }
 
-    @Test(arguments: ["f5197ee", "a2fb647"])
+    @Test(arguments: ["f5197ee", "a2fb647", "d4b8510"])
     func `a run that a released version interrupted resumes under its pause`(release: String) async throws {
         let folder = "\(ShippedRunbooks.directory)/../Tests/RunbooksTests/Golden/journals"
         var run = try Run([look])
