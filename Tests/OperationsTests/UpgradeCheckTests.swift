@@ -107,6 +107,30 @@ import Testing
         #expect(answer.exitStatus == 2 && String(decoding: answer.envelope, as: UTF8.self).contains("--binary"))
     }
 
+    @Test(arguments: [
+        ("1.0.0", 3, #"{"to":"1.2.0"}"#, false, "1.0.0 to 1.2.0 is more than one minor version"),
+        ("1.1.0", 3, #"{"to":"1.2.0"}"#, true, "a rollback to 1.1.0 stays possible"),
+        ("1.1.0", 4, #"{"to":"1.2.0"}"#, true, "a rollback to 1.1.0 stays possible"),
+        ("1.2.0", 4, #"{"to":"1.1.0","downgrade":true}"#, true, "state schema 1, feature level 4"),
+        ("1.2.0", 1, #"{"to":"1.0.0","downgrade":true}"#, false, "1.2.0 to 1.0.0 is more than one minor version"),
+    ])
+    func `1_2_0 is one step from 1_1_0 in both directions, and two from 1_0_0`(
+        installed: String, level: Int, input: String, isReady: Bool, message: String
+    ) async throws {
+        let cluster = gateway { view in
+            view.version = installed
+            view.featureLevel = UInt32(level)
+            for index in view.nodes.indices { view.nodes[index].version = installed }
+        }
+        let answer = try await run("upgrade-check", input, on: cluster)
+        #expect(answer.exitStatus == (isReady ? 0 : 2))
+        #expect(String(decoding: answer.envelope, as: UTF8.self).contains(message))
+    }
+
+    @Test func `the last row of the release table describes this program`() {
+        #expect(ReleaseTable.all.last == ReleaseTable.own)
+    }
+
     @Test func `versions compare by number`() throws {
         let versions = try ["1.10.0", "1.9.9", "1.9.10-rc1"].map { try #require(SemanticVersion($0)) }
         #expect(versions.sorted().map(\.description) == ["1.9.9", "1.9.10", "1.10.0"])

@@ -3,7 +3,8 @@
 
 Shown: no failover, no restart of PostgreSQL, no acknowledged row lost, and at the end every member has proven the cluster's secret, so
 that nobody is let in without it and replication is encrypted. If `upgrade-check --downgrade` allows it, every node is rolled back and
-upgraded again. Then the upgrade is finalized, and a rollback is refused. OLD may be packed (.xz). As root it goes on as the user postgres.
+upgraded again. Then the upgrade is finalized, and a rollback is refused unless OLD has the same feature level. OLD may be packed (.xz).
+As root it goes on as the user postgres.
 """
 import json
 import lzma
@@ -124,6 +125,12 @@ def is_running(pid):
         return False
 
 
+def feature_level(program):
+    """None for version 1.0.0, which does not report it."""
+    answer = subprocess.run([program, "version", "-o", "json"], check=True, capture_output=True, text=True, timeout=60)
+    return json.loads(answer.stdout)["data"].get("feature_level")
+
+
 def order_of(primary):
     """The primary's node is the last one."""
     return sorted(range(1, 4), key=lambda number: f"node{number}" == primary)
@@ -173,14 +180,17 @@ def main(old, new):
         wait("a healthy cluster after it", 20, lambda: cluster.is_healthy(1))
         has_tags = subprocess.run([released, "node", "tag", "--help"], capture_output=True).returncode == 0
         if cluster.allows_rollback(released) != has_tags:
-            raise SystemExit("FAILED: only the release that has node tags can read this cluster's log, but upgrade-check disagrees")
+            raise SystemExit("FAILED: only a release that has node tags can read this cluster's log, but upgrade-check disagrees")
         if has_tags:
             cluster.replace_all(released, primary, "rolling back")
             cluster.replace_all(new, primary, "upgrading again")
         name = cluster.status(1)["cluster"]["name"]
         if not (answer := cluster.ask(1, "upgrade", "finalize", "--confirm", name)).get("data"):
             raise SystemExit(f"FAILED: the upgrade was not finalized: {answer}")
-        wait("the refusal of a rollback", 10, lambda: not cluster.allows_rollback(released))
+        if feature_level(released) != feature_level(new):
+            wait("the refusal of a rollback", 10, lambda: not cluster.allows_rollback(released))
+        elif not cluster.allows_rollback(released):
+            raise SystemExit("FAILED: the feature level did not rise, but upgrade-check refuses a rollback")
         if cluster.start_times() != start_times:
             raise SystemExit("FAILED: PostgreSQL was restarted")
         if cluster.primary() != primary:

@@ -28,7 +28,15 @@ package enum ReleaseTable {
             configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
             postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.first...FeatureLevel.plans),
         ReleaseFacts(
-            version: "1.1.0", notes: ["a rollback is possible until `pgbastion upgrade finalize`"], breakingChanges: [],
+            version: "1.1.0", notes: ["a rollback to 1.0.0 is possible until `pgbastion upgrade finalize`"], breakingChanges: [],
+            configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
+            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.journals...FeatureLevel.journals),
+        ReleaseFacts(
+            version: "1.2.0",
+            notes: [
+                "no new feature level: a rollback to 1.1.0 stays possible, even after `pgbastion upgrade finalize`",
+                "a node can suspend its primary only after PostgreSQL was restarted there as a replica",
+            ], breakingChanges: [],
             configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
             postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.journals...FeatureLevel.journals),
     ]
