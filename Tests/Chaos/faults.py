@@ -42,6 +42,16 @@ def freeze(what):
     return begin
 
 
+def freeze_machine(run):
+    """Its server may run for a moment before its guard does (AS2)."""
+    run.machine.blind_until = float("inf")
+    try:
+        with run.machine.frozen():
+            run.wait()
+    finally:
+        run.machine.blind_until = time.monotonic() + 1
+
+
 def stutter(run):
     """The daemon stands still again and again, each time for less than a lease."""
     while run.left() > 0:
@@ -162,7 +172,7 @@ KINDS = {
     "freeze guard": (freeze("guard"), ANY, (1, 12)),
     "freeze postmaster": (freeze("postmaster"), ANY, (1, 12)),
     "freeze server": (freeze("server"), ANY, (1, 12)),
-    "freeze machine": (freeze("everything"), ANY, (1, 12)),
+    "freeze machine": (freeze_machine, ANY, (1, 12)),
     "stuttering daemon": (stutter, ANY, (4, 10)),
     "deaf": (deaf, ANY, (3, 12)),
     "mute": (mute, ANY, (3, 12)),

@@ -3,12 +3,9 @@
 import os
 import shutil
 import signal
-import time
-from contextlib import suppress
-from pathlib import Path
 
 from Lab.commands import run
-from Lab.machine import Machine
+from Lab.machine import Machine, is_stopped, send
 
 
 class FaultyMachine(Machine):
@@ -18,57 +15,33 @@ class FaultyMachine(Machine):
 
     def __init__(self, lab, name, number):
         super().__init__(lab, name, number)
-        self.frozen = []
+        self.stopped = []
         self.is_full = self.is_cut = False
         # Until then nothing is said about who can write: the whole machine stood still.
         self.blind_until = 0.0
 
     # Processes
 
-    def processes(self):
-        """Process id and arguments of daemon, guard and server."""
-        found = {}
-        with suppress(FileNotFoundError):
-            for process in (self.cgroup / "payload/system.slice/pgbastion.service/cgroup.procs").read_text().split():
-                with suppress(OSError):
-                    found[int(process)] = Path(f"/proc/{process}/cmdline").read_text().split("\0")
-        return found
-
-    def find(self, what):
-        """The ids of `daemon`, `guard`, `postmaster`, or of everything in the order in which it may go on after a standstill."""
-        running = self.processes()
-        verb = {"daemon": "serve", "guard": "guard"}
-        if what == "server":
-            # Each process of a server has the name that it gave itself.
-            return [process for process, words in running.items() if words[0].startswith("postgres") or words[0].endswith("/postgres")]
-        if what == "postmaster":
-            return [process for process, words in running.items() if words[0].endswith("/postgres")]
-        if what in verb:
-            return [process for process, words in running.items() if "pgbastion" in words[0] and words[1:2] == [verb[what]]]
-        order = self.find("guard") + self.find("daemon")
-        return order + [process for process in running if process not in order]
-
     def kill(self, what):
         found = self.find(what)
         for process in found:
-            _send(process, signal.SIGKILL)
+            send(process, signal.SIGKILL)
         return len(found)
 
+    def running(self, what):
+        """Without the processes that the guard has suspended: a SIGCONT from outside would resume them without a lease (AS4)."""
+        return [process for process in self.find(what) if not is_stopped(process)]
+
     def freeze(self, what):
-        # The servers stand still before those who watch them.
-        self.frozen = self.find(what)
-        for process in reversed(self.frozen):
-            _send(process, signal.SIGSTOP)
-        if what == "everything":
-            self.blind_until = float("inf")
-        return len(self.frozen)
+        self.stopped = self.running(what)
+        for process in self.stopped:
+            send(process, signal.SIGSTOP)
+        return len(self.stopped)
 
     def thaw(self):
-        for process in self.frozen:
-            _send(process, signal.SIGCONT)
-        self.frozen = []
-        if self.blind_until > time.monotonic():
-            self.blind_until = time.monotonic() + 1
+        for process in self.stopped:
+            send(process, signal.SIGCONT)
+        self.stopped = []
 
     # Network and disk
 
@@ -122,10 +95,3 @@ class FaultyMachine(Machine):
                 name for name in names
                 if name in ("base", "reserve", "pgbastion.headroom") or os.path.islink(f"{folder}/{name}")]
         shutil.copytree(self.disk / "changes/var/lib", directory, ignore=boring, ignore_dangling_symlinks=True, dirs_exist_ok=True)
-
-
-def _send(process, number):
-    try:
-        os.kill(process, number)
-    except ProcessLookupError:
-        pass

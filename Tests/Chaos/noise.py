@@ -50,7 +50,7 @@ class Noise(Chaos):
         """One process of the whole cluster stands still: every daemon, guard and process of a server has its turn."""
         kind = self.dice.choice(("daemon", "guard", "server"))
         machine = self.dice.choice(self.machines)
-        found = machine.find(kind)
+        found = machine.running(kind)
         if not found:
             return
         process = self.dice.choice(found)

@@ -1,6 +1,7 @@
 """A machine: a container with systemd as process 1, and with its own disk, network card and power switch."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -16,6 +17,14 @@ from .image import ENVIRONMENT, mount_overlay
 from .wire import get
 
 VOLUMES = {"machine": "/", "state": "/var/lib/pgbastion", "data": "/var/lib/postgresql"}
+# How the command lines of the unit's processes begin. The postmaster's children rename themselves.
+COMMAND_LINES = {
+    "daemon": r"[^\0]*pgbastion[^\0]*\0serve\0",
+    "guard": r"[^\0]*pgbastion[^\0]*\0guard\0",
+    "postmaster": r"[^\0]*/postgres\0",
+    "server": r"postgres|[^\0]*/postgres\0",
+    "everything": "",
+}
 
 
 @dataclass(frozen=True)
@@ -121,6 +130,34 @@ class Machine:
         self.lab.machines.remove(self)
         run("umount", "--recursive", "--lazy", self.disk)
 
+    # Processes
+
+    def find(self, what: str) -> list[int]:
+        """The ids of `daemon`, `guard`, `postmaster`, the whole `server`, or `everything` in pgbastion's unit, as the lab numbers them."""
+        commands = {}
+        with suppress(FileNotFoundError):
+            for process in (self.cgroup / "payload/system.slice/pgbastion.service/cgroup.procs").read_text().split():
+                with suppress(OSError):
+                    commands[int(process)] = Path(f"/proc/{process}/cmdline").read_text(errors="replace")
+        return [process for process, command in commands.items() if re.match(COMMAND_LINES[what], command)]
+
+    def is_server_suspended(self) -> bool:
+        processes = self.find("server")
+        return bool(processes) and all(map(is_stopped, processes))
+
+    @contextmanager
+    def frozen(self):
+        """No process of the machine runs meanwhile, and none gets a signal: as when its host pauses it."""
+        if not self.is_on:
+            yield
+            return
+        (self.cgroup / "cgroup.freeze").write_text("1")
+        try:
+            wait(f"{self.name} is frozen", 30, lambda: "frozen 1" in (self.cgroup / "cgroup.events").read_text(), interval=0.01)
+            yield
+        finally:
+            (self.cgroup / "cgroup.freeze").write_text("0")
+
     # Network
 
     def _connect(self) -> None:
@@ -169,10 +206,10 @@ class Machine:
         self._forget_operator_files(volume)
 
     def snapshot(self, volume: str = "machine") -> Snapshot:
-        """A crash-consistent copy of `machine`, `state` or `data`. A running machine is suspended meanwhile."""
+        """A crash-consistent copy of `machine`, `state` or `data`. A running machine is frozen meanwhile."""
         self.lab.log(f"{self.name}: snapshot of {volume}")
         copy = Path(tempfile.mkdtemp(prefix="snapshot-", dir=self.lab.directory))
-        with self._suspended():
+        with self.frozen():
             run("cp", "--archive", "--no-target-directory", self._location(volume), copy)
         return Snapshot(volume, copy, {path: text for path, text in self.operator_files.items() if path.startswith(VOLUMES[volume])})
 
@@ -193,18 +230,6 @@ class Machine:
 
     def _forget_operator_files(self, volume: str) -> None:
         self.operator_files = {path: text for path, text in self.operator_files.items() if not path.startswith(VOLUMES[volume])}
-
-    @contextmanager
-    def _suspended(self):
-        if not self.is_on:
-            yield
-            return
-        (self.cgroup / "cgroup.freeze").write_text("1")
-        try:
-            wait(f"{self.name} is suspended", 30, lambda: "frozen 1" in (self.cgroup / "cgroup.events").read_text(), interval=0.01)
-            yield
-        finally:
-            (self.cgroup / "cgroup.freeze").write_text("0")
 
     # Commands
 
@@ -256,6 +281,19 @@ class Machine:
     def journal(self, *options: str) -> str:
         """The journal of all boots, also while the machine is off. `options` are those of journalctl."""
         return run("journalctl", f"--directory={self.logs}", "--merge", "--quiet", "--output=short-precise", *options, check=False)
+
+
+def is_stopped(process: int) -> bool:
+    """Whether a process is stopped by a signal, or has ended."""
+    try:
+        return Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[0] in "TZ"
+    except OSError:
+        return True
+
+
+def send(process: int, number: int) -> None:
+    with suppress(ProcessLookupError):
+        os.kill(process, number)
 
 
 def remove_cgroup(cgroup: Path) -> None:

@@ -55,20 +55,37 @@ extension ScenarioTests.ThreeNodes {
             try hold(isProven, "the daemon was not back within the lease in three attempts")
         }
 
-        @Test func `a frozen daemon is fenced by its guard and returns as a replica (GD10)`() async throws {
+        @Test func `the server of a frozen daemon is suspended, replaced, and then killed (GD10, LE13, LE15)`() async throws {
             try await Scene.play("daemon of the primary frozen for 6 s", touching: .primary) { scene in
+                let (sandbox, old) = (scene.sandbox, scene.primary)
+                let postmaster = sandbox.postmasterPID(old)
                 let began = ContinuousClock.now
-                scene.sandbox.signal(SIGSTOP, .daemon, scene.primary)
+                sandbox.signal(SIGSTOP, .daemon, old)
                 do {
+                    defer { sandbox.signal(SIGCONT, .daemon, old) }
                     try await scene.takeover()
+                    try hold(sandbox.isSuspended(old), "the old server is not suspended although another one serves")
                     try await scene.commits(20)
-                    try hold(scene.sandbox.postmasterPID(scene.primary) == nil, "the guard did not end PostgreSQL")
                     try await scene.lasts(max(.zero, .seconds(6) - (ContinuousClock.now - began)))
-                } catch {
-                    scene.sandbox.signal(SIGCONT, .daemon, scene.primary)
-                    throw error
                 }
-                scene.sandbox.signal(SIGCONT, .daemon, scene.primary)
+                try await sandbox.wait("the end of the suspended server", seconds: 20) { sandbox.postmasterPID(old) != postmaster }
+            }
+        }
+
+        @Test func `a primary without a quorum is suspended, and resumes when the quorum is back (LE13, LE14)`() async throws {
+            try await Scene.play("quorum lost for longer than the lease", touching: .primary, longestGap: .seconds(20)) { scene in
+                let sandbox = scene.sandbox
+                let postmaster = sandbox.postmasterPID(scene.primary)
+                for node in scene.replicas { sandbox.signal(SIGSTOP, .daemon, node) }
+                do {
+                    defer { for node in scene.replicas { sandbox.signal(SIGCONT, .daemon, node) } }
+                    try await sandbox.wait("the suspension of the primary", seconds: 10) { sandbox.isSuspended(scene.primary) }
+                    try await scene.lasts(.seconds(2))
+                }
+                try await scene.commits(20)
+                try await sandbox.settled()
+                try await scene.nothingChanged(postmaster: postmaster)
+                try hold(try await sandbox.rest(scene.primary).primary?.token == scene.token, "another token was given")
             }
         }
 

@@ -86,6 +86,7 @@ extension ScenarioTests.ThreeNodes {
                 sandbox.signal(SIGKILL, .daemon, scene.primary)
                 try await scene.lasts(.seconds(6))
                 try hold(sandbox.postmasterPID(scene.primary) == postmaster, "the server ended during the hold")
+                try hold(!sandbox.isSuspended(scene.primary), "the server was suspended during the hold")
                 try sandbox.startDaemon(scene.primary)
                 try await sandbox.settled()
                 let released = try ClientProgram.json("node restart-release \(scene.primary.name)", on: scene.replica, of: sandbox)
@@ -119,7 +120,7 @@ extension ScenarioTests.ThreeNodes {
             }
         }
 
-        @Test func `a pause lengthens the lease: a short loss of quorum fences nobody`() async throws {
+        @Test func `a pause lengthens the lease: a short loss of quorum suspends nothing`() async throws {
             try await Scene.play("paused: quorum lost for longer than a usual lease", touching: .primary, longestGap: .seconds(15)) {
                 scene in
                 let sandbox = scene.sandbox
@@ -130,7 +131,9 @@ extension ScenarioTests.ThreeNodes {
                 try await scene.lasts(.seconds(3))
                 for node in scene.replicas { sandbox.signal(SIGSTOP, .daemon, node) }
                 try await scene.lasts(.seconds(5))
+                let wasSuspended = sandbox.isSuspended(scene.primary)
                 for node in scene.replicas { sandbox.signal(SIGCONT, .daemon, node) }
+                try hold(!wasSuspended, "the server was suspended within the lease of the pause")
                 try await sandbox.wait("a leader", seconds: 30) { try await sandbox.state(scene.primary).primary?.phase == "serving" }
                 let resume = try await sandbox.call("resume", through: scene.primary)
                 try hold(resume.ok, resume.text)

@@ -55,6 +55,7 @@ extension ScenarioTests.ThreeNodes {
                 // Longer than the lease: only the hold keeps the server.
                 try await scene.lasts(.seconds(5))
                 try hold(scene.sandbox.postmasterPID(scene.primary) == postmaster, "the server ended during the hold")
+                try hold(!scene.sandbox.isSuspended(scene.primary), "the server was suspended during the hold")
                 try scene.sandbox.startDaemon(scene.primary)
                 try await scene.sandbox.settled()
                 try await scene.nothingChanged(postmaster: postmaster)

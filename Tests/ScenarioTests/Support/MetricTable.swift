@@ -60,7 +60,8 @@ struct MetricRow: Sendable {
             ["pool_connection_errors_total"], .counter, ["backend": ["node1", "node2", "node3"], "type": ["dial", "timeout"]]),
         MetricRow(["vip_transitions_total"], .counter, ["direction": ["acquired", "lost"]]),
         MetricRow(["raft_leader_changes_total"], .counter),
-        MetricRow(["postgres_up", "postgres_is_primary", "primary_lease_remaining_seconds"], .gauge),
+        MetricRow(["postgres_up", "postgres_is_primary", "postgres_suspended", "primary_lease_remaining_seconds"], .gauge),
+        MetricRow(["suspensions_total"], .counter),
         MetricRow(["postgres_readiness_problems", "postgres_settings_differing"], .gauge),
         MetricRow(["replica_streaming", "replication_lag_seconds"], .gauge, ["node": []]),
         MetricRow(

@@ -11,6 +11,13 @@ extension Sandbox {
         try await wait("the end of \(node.name)'s daemon", seconds: 30) { self.daemonPID(node) == nil }
     }
 
+    /// Whether the node has a server whose processes are all stopped by a signal (LE13).
+    func isSuspended(_ node: SandboxNode) -> Bool {
+        guard let postmaster = postmasterPID(node) else { return false }
+        let states = Shell.run("ps -o state= -p \(postmaster) --ppid \(postmaster)").output.split(separator: "\n")
+        return states.contains("T") && states.allSatisfy { $0 == "T" || $0 == "Z" }
+    }
+
     /// The parts of `status` that say whether a cluster is at rest.
     struct Rest: Decodable {
         struct Node: Decodable {
