@@ -231,6 +231,7 @@ class Chaos:
         number, end = self.options.first, self.began + 60 * self.options.minutes
         try:
             self.form()
+            self.lab.expect_no_failover(self.machines)
             self.say("the cluster is whole")
             while number == self.options.first or time.monotonic() + ROUND < end:
                 self.round(number)

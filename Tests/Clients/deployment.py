@@ -69,6 +69,7 @@ class Deployment(Cluster):
             words = ("peer", "add", node.name, f"127.0.0.1:{node.raft}")
             wait(f"{node.name} is a member", 60, lambda words=words: first.pgbastion(*words, check=False).returncode == 0)
         self.wait_until_healthy()
+        expect(self.primary() is first, "a failover while the cluster formed")
         for node in self.nodes:
             wait(f"the proxy of {node.name} accepts TLS", 30, lambda node=node: self.connect(node).close() is None)
 

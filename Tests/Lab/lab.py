@@ -155,11 +155,13 @@ class Lab:
             self.configure(node, join=None if node is nodes[0] else nodes[0], settings=settings)
             node.run("systemctl enable --now pgbastion")
         self.wait_healthy(nodes)
-        # Parallel labs can starve a forming cluster until it fails over, and tests rely on where the primary is.
-        if self.primary() is not nodes[0]:
-            nodes[0].run(f"pgbastion switchover --to {nodes[0].name} --yes")
-            self.wait_healthy(nodes)
+        self.expect_no_failover(nodes)
         return nodes
+
+    def expect_no_failover(self, nodes: list[Machine]) -> None:
+        """For a cluster that has met no fault yet."""
+        started = [line for node in nodes for line in node.events("failover.started")]
+        expect(not started, "\n".join(["a failover without a fault:", *started]))
 
     def writable(self) -> list[Machine]:
         return [watcher.machine for watcher in self.watchers if watcher.is_writable and watcher.machine.is_on]

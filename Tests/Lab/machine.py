@@ -282,6 +282,10 @@ class Machine:
         """The journal of all boots, also while the machine is off. `options` are those of journalctl."""
         return run("journalctl", f"--directory={self.logs}", "--merge", "--quiet", "--output=short-precise", *options, check=False)
 
+    def events(self, name: str) -> list[str]:
+        """The daemon's log lines with this event, of all boots."""
+        return [line for line in self.journal("--unit=pgbastion").splitlines() if f"event={name}" in line.split()]
+
 
 def is_stopped(process: int) -> bool:
     """Whether a process is stopped by a signal, or has ended."""

@@ -31,28 +31,15 @@ extension ScenarioTests.ThreeNodes {
         }
 
         @Test func `a daemon that is back within the lease changes nothing (PR6)`() async throws {
-            // Part of the 3 s lease has passed at the kill. On a busy machine the daemon may miss the rest; that attempt proves nothing.
-            var isProven = false
-            for _ in 1...3 where !isProven {
-                try await Scene.play("daemon of the primary killed and restarted", touching: .primary) { scene in
-                    let postmaster = scene.sandbox.postmasterPID(scene.primary)
-                    let killedAt = ContinuousClock.now
-                    scene.sandbox.signal(SIGKILL, .daemon, scene.primary)
-                    try await scene.isGone(.daemon, scene.primary)
-                    try await scene.lasts(.milliseconds(200))
-                    try scene.sandbox.startDaemon(scene.primary)
-                    try await scene.sandbox.wait("the daemon's first answer", seconds: 30) {
-                        _ = try await scene.sandbox.state(scene.primary)
-                        return true
-                    }
-                    let wasLate = ContinuousClock.now - killedAt > .seconds(1)
-                    try await scene.sandbox.settled()
-                    if wasLate, scene.sandbox.postmasterPID(scene.primary) != postmaster { return }
-                    try await scene.nothingChanged(postmaster: postmaster)
-                    isProven = true
-                }
+            try await Scene.play("daemon of the primary killed, back after 1 s", touching: .primary, longestGap: .seconds(5)) { scene in
+                let postmaster = scene.sandbox.postmasterPID(scene.primary)
+                scene.sandbox.signal(SIGKILL, .daemon, scene.primary)
+                try await scene.isGone(.daemon, scene.primary)
+                try await scene.lasts(.seconds(1))
+                try scene.sandbox.startDaemon(scene.primary)
+                try await scene.sandbox.settled()
+                try await scene.nothingChanged(postmaster: postmaster)
             }
-            try hold(isProven, "the daemon was not back within the lease in three attempts")
         }
 
         @Test func `the server of a frozen daemon is suspended, replaced, and then killed (GD10, LE13, LE15)`() async throws {

@@ -73,6 +73,9 @@ struct Scene: Sendable {
         try hold(conflicts.isEmpty, "two writable servers (PR1): \(conflicts)")
         try hold(watch.samples > 100, "the watch over writers hardly ran: \(watch.samples) samples")
         try await scene.nothingIsLost()
+        if touched == .replica {
+            try hold(try await sandbox.rest(primary).primary?.token == token, "a failover, although only a replica was touched")
+        }
         Report.line(
             "\(name): longest gap \(Report.seconds(window.longestGap)), failed \(window.failures), "
                 + "acknowledged \(probe.acknowledged.count), lost 0; \(primary.name) -> \(try await sandbox.primary().name), "

@@ -52,6 +52,7 @@ actor SuiteCluster {
         do {
             try await sandbox.start()
             try await sandbox.prepareClients()
+            try hold(try await sandbox.primary() == sandbox.layout.nodes[0], "a failover while the cluster formed")
         } catch {
             cannotStart = true
             noteFailure("the start of the cluster", error)
