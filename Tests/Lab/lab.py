@@ -6,6 +6,7 @@ import shlex
 import shutil
 import tempfile
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 from . import invariants, pages
@@ -117,6 +118,18 @@ class Lab:
             if not machine.path("/etc/hosts").exists() or machine.read("/etc/hosts") != text:
                 machine.write("/etc/hosts", text)
 
+    @contextmanager
+    def links_dropped(self, machines: list[Machine]):
+        """The switch drops every frame from and to these machines. Their network cards notice nothing."""
+        run("ip", "-batch", "-", stdin="".join(f"link set {machine.port} nomaster\n" for machine in machines))
+        try:
+            yield
+        finally:
+            run("ip", "-batch", "-", stdin="".join(f"link set {machine.port} master br0\n" for machine in machines))
+            # Otherwise the network is not usable until the next ARP request, up to a second later.
+            for machine in self.machines:
+                run("ip", "-n", machine.name, "neighbour", "flush", "nud", "incomplete", check=False)
+
     def enable_ssh(self, *machines: Machine, users: tuple[str, ...] = ("root",)) -> None:
         """Starts sshd on `machines` (default: all). Each of `users` can log in as any of them, on every machine that was prepared so."""
         key = self.directory / "ssh-key"
@@ -160,8 +173,8 @@ class Lab:
 
     def expect_no_failover(self, nodes: list[Machine]) -> None:
         """For a cluster that has met no fault yet."""
-        started = [line for node in nodes for line in node.events("failover.started")]
-        expect(not started, "\n".join(["a failover without a fault:", *started]))
+        token = wait("a status with a primary", 30, lambda: nodes[0].status().get("primary"))["token"]
+        expect(token == 1, f"a failover without a fault: the fencing token is {token}")
 
     def writable(self) -> list[Machine]:
         return [watcher.machine for watcher in self.watchers if watcher.is_writable and watcher.machine.is_on]

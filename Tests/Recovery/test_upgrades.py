@@ -12,14 +12,17 @@ PACKAGE = "/root/pgbastion.deb"
 NEW, OLD = "/root/new", "/root/old"
 
 
-def old_cluster(lab):
-    """Three nodes that run the old program. Returns them and the new version. Each has both programs beside the installed one."""
+def install_old_program(node):
+    """The machine keeps both programs beside the installed one."""
     packed = Path(OLD_PROGRAM).read_bytes()
-    program = lzma.decompress(packed) if OLD_PROGRAM.endswith(".xz") else packed
-    for name in ("node1", "node2", "node3"):
-        node = lab.machine(name)
-        node.path(OLD).write_bytes(program)
-        node.run(f"chmod 755 {OLD} && cp /usr/bin/pgbastion {NEW} && cp {OLD} /usr/bin/pgbastion")
+    node.path(OLD).write_bytes(lzma.decompress(packed) if OLD_PROGRAM.endswith(".xz") else packed)
+    node.run(f"chmod 755 {OLD} && cp /usr/bin/pgbastion {NEW} && cp {OLD} /usr/bin/pgbastion")
+
+
+def old_cluster(lab):
+    """Three nodes that run the old program. Returns them and the new version."""
+    for node in lab.nodes(3):
+        install_old_program(node)
     nodes = lab.cluster(3, settings={"api.bind_address": "0.0.0.0"})
     lab.enable_ssh()
     wait("the old cluster is at its highest feature level", 60, lambda: "members.upgraded" in nodes[0].run("pgbastion events"), interval=1)
