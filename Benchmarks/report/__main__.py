@@ -20,7 +20,7 @@ from processes import adopt_orphans
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # In the order of the page.
-NAMES = ["availability", "noise", "proxy", "footprint", "backup", "archive", "consensus", "growth"]
+NAMES = ["availability", "disturbances", "noise", "proxy", "footprint", "backup", "archive", "consensus", "growth"]
 
 
 def main():

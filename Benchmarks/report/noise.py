@@ -17,7 +17,7 @@ KEEPS_USER = True
 LEASES = {"3 s": 3000, "2.5 s": 2500}
 METHOD = """Three machines in network namespaces run under load for {minutes} minutes a round. 20 % of their packets are lost and the rest delayed
 by up to 100 ms, a process is stopped for 1 s every few seconds, and two busy loops run per CPU. Both clusters run at the same time. Every
-failover and every demotion of a writable server is counted."""
+failover, demotion and restart of the primary is a finding. A suspension is none: it delays commits, but loses no session."""
 
 
 def measure(context):
@@ -29,7 +29,8 @@ def measure(context):
     for name in LEASES:
         limit = 0 if name == "3 s" else None
         events = sum(found[name]["events"] for found in rounds)
-        rows.append(row(f"failovers and demotions in all rounds, lease of {name}", "", events, None, limit, 0))
+        rows.append(row(f"failovers and restarts in all rounds, lease of {name}", "", events, None, limit, 0))
+        rows.append(row(f"suspensions in all rounds, lease of {name}", "", sum(found[name]["suspensions"] for found in rounds)))
         rows.append(row(f"longest write downtime, lease of {name}, s", "", [found[name]["pause"] for found in rounds]))
     return {"rows": rows, "method": METHOD.format(minutes=minutes)}
 

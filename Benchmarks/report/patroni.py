@@ -134,9 +134,9 @@ class Patroni(Product):
         session.close()
         return int(rows[0][0])
 
-    def switch_over(self):
+    def switch_over(self, to=None):
         primary = self.primary()
-        self.ask(primary, "POST", "/switchover", {"leader": f"node{primary}", "candidate": self.candidate(primary)})
+        self.ask(primary, "POST", "/switchover", {"leader": f"node{primary}", "candidate": f"node{to}" if to else self.candidate(primary)})
 
     def candidate(self, primary):
         return f"node{primary % 3 + 1}"

@@ -96,8 +96,8 @@ class Pgbastion(Product):
         return (len(healthy) == len(self.nodes) and not state.get("operation") and (state.get("primary") or {}).get("phase") == "serving"
                 and is_safe)
 
-    def switch_over(self):
-        self.ask("switchover", "--yes", number=self.primary())
+    def switch_over(self, to=None):
+        self.ask("switchover", *(["--to", f"node{to}"] if to else []), "--yes", number=self.primary())
 
     def restart_daemon(self, number):
         daemon = int((self.home(number) / "daemon.pid").read_text())

@@ -40,12 +40,12 @@ def collect():
     return ended
 
 
-def become(user):
-    """In this process: another one might not be allowed to read this Python."""
+def become(user, keeps_root=False):
+    """In this process: another one might not be allowed to read this Python. With `keeps_root`, a fork can become root again."""
     entry = pwd.getpwnam(user)
     os.initgroups(user, entry.pw_gid)
     os.setgid(entry.pw_gid)
-    os.setuid(entry.pw_uid)
+    os.setresuid(entry.pw_uid, entry.pw_uid, 0 if keeps_root else entry.pw_uid)
     os.environ["HOME"] = entry.pw_dir
 
 

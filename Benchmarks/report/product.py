@@ -67,9 +67,12 @@ class Product:
         session.close()
         return None
 
+    def primary_session(self, within=90):
+        return wait(f"a session with {self.name}'s primary", within, lambda: self._writable(self.primary()))
+
     def rows(self, writer, within=90):
         """The numbers of a writer's rows at the present primary."""
-        session = wait(f"a session with {self.name}'s primary", within, lambda: self._writable(self.primary()))
+        session = self.primary_session(within)
         try:
             rows, _ = session.query(f"SELECT number FROM {TABLE} WHERE writer = {writer}", within=within)
         finally:

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Nothing that is only slow is taken for dead: no failover and no demotion in a bad network on busy machines.
+"""Nothing that is only slow is taken for dead: no failover and no restart of the primary in a bad network on busy machines.
 
 noise.py [--minutes N] [--lease MILLISECONDS] [--seed S] [--loops N] [--to-the-end]     as root; PGBASTION_BINARY names the program
 
 Three machines with real servers, under load. Of all packets between them 20 % are lost and the others take up to 100 ms; two busy loops
 per processor run; every few seconds one process, whichever it is, stands still for 1 s. What is printed besides is how near it came: the
-least time that was left when the lease was renewed. The last line is JSON for other programs.
+least time that was left when the lease was renewed, and how often the primary was suspended. The last line is JSON for other programs.
 """
 
 import argparse
@@ -80,7 +80,16 @@ class Noise(Chaos):
                 late = LATE.search(line)
                 if late:
                     left.append(int(late.group(1)))
+        if (postmaster := self.postmaster()) != self.first_postmaster:
+            found.append(f"{self.first[0]}: the primary's postmaster has ended: {self.first_postmaster} became {postmaster}")
         return found, left
+
+    def postmaster(self):
+        """The PID of the first primary's server."""
+        try:
+            return self.pid_file.read_text().partition("\n")[0]
+        except FileNotFoundError:
+            return None
 
     def go(self):
         self.clock.start()
@@ -89,6 +98,10 @@ class Noise(Chaos):
             self.form()
             self.until("the primary leads no longer", 60, lambda: self.target("leader") is not self.target("primary"))
             self.first = self.appointment()
+            self.lab.expect_no_failover(self.machines)
+            primary = self.lab[self.first[0]]
+            self.pid_file = primary.path(primary.sql("SHOW data_directory")) / "postmaster.pid"
+            self.first_postmaster = self.postmaster()
             self.since = time.time()
             join(self.machines)
             loops = [
@@ -106,8 +119,8 @@ class Noise(Chaos):
                     break
             self.say(f"{len(self.load.acknowledged()) - rows} rows, none for {pause:.1f} s at most")
             if seen:
-                raise Failure(f"{len(seen)} events of failovers and demotions")
-            self.say(f"no failover and no demotion in {self.options.minutes:g} minutes")
+                raise Failure(f"{len(seen)} events of failovers and restarts")
+            self.say(f"no failover and no restart in {self.options.minutes:g} minutes")
         finally:
             for loop in loops:
                 loop.kill()
@@ -115,7 +128,9 @@ class Noise(Chaos):
                 _, left = self.failures()
                 self.say(f"renewed late {len(left)} times, least left {min(left, default=None)} ms; {self.clock.starved:.0f} s starved")
                 self.say("stood still: " + ", ".join(f"{count} x {kind}" for kind, count in sorted(self.pauses_made.items())))
-                print(json.dumps({"events": len(seen), "pause": pause}), flush=True)
+                suspensions = len(primary.events("primary.suspended"))
+                self.say(f"the primary was suspended {suspensions} times")
+                print(json.dumps({"events": len(seen), "suspensions": suspensions, "pause": pause}), flush=True)
 
 
 def main():
