@@ -19,11 +19,13 @@ KILLS ?= 30
 SEQUENCES ?= 100
 JOBS ?= $(shell echo $$((2 * $$(nproc))))
 FILTER ?=
+# How often the lab repeats each disturbance.
+TIMES ?= 20
 # Of `make test-clients`: some of the parts that Tests/Clients/run.py lists.
 PARTS ?=
 # Set SEED to run one seed of the simulator, of `make chaos`, `make test-clients` or `make test-recovery` again.
 SEED ?=
-# Of `make runbooks` and `make test-recovery`: the program of release a2fb647, for the upgrade runbooks. It may be packed with xz.
+# Of `make runbooks` and `make test-recovery`: the program of release d4b8510, for the upgrade runbooks. It may be packed with xz.
 OLD_PROGRAM ?=
 
 # The backtracer can hang on a crash and hold the pipe for minutes.
@@ -38,7 +40,7 @@ DEBUG_BUILD = $(COMPILE) -debug-info-format $(SYMBOLS)
 # To build the program, to package it, and what the tests need besides.
 BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev pkg-config zlib1g-dev binutils
 PACKAGING_PACKAGES = debhelper xz-utils
-PACKAGES = $(BUILD_PACKAGES) $(PACKAGING_PACKAGES) postgresql postgresql-contrib pgbackrest spin \
+PACKAGES = $(BUILD_PACKAGES) $(PACKAGING_PACKAGES) postgresql postgresql-contrib pgbackrest spin gcc e2fsprogs \
 	jq curl procps iproute2 iputils-ping tcpdump util-linux openssl \
 	zsh fish groff-base prometheus chromium python3 python3-venv openssh-server openssh-client netcat-openbsd iptables \
 	lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg \
@@ -148,7 +150,8 @@ IO_TESTS = ^(Secrecy|ProxyServer|BackupArchive|Bastion|RaftIO|HTTPAPI|Operations
 # `swift test` would wait for the other one that runs.
 RUN_TESTS = $(INSTALL_BUILD)/release/pgbastionPackageTests.xctest --testing-library swift-testing
 LAB_PACKAGE = .build/lab-package
-RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) OLD_PROGRAM=$(abspath $(OLD_PROGRAM)) \
+RUN_RECOVERY = $(AS_ROOT) env PATH="$$PATH" SEQUENCES=$(SEQUENCES) SEED=$(SEED) DISTURBANCE_ROUNDS=$(TIMES) \
+	OLD_PROGRAM=$(abspath $(OLD_PROGRAM)) \
 	LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) Tests/Recovery/run.py --package $(LAB_PACKAGE)/pgbastion_*.deb
 
 # Servers and clusters mostly wait. So the tests are compiled beside the groups that need the program alone, and the scenarios, a third of
@@ -215,10 +218,9 @@ test-recovery: setup program
 	@$(MAKE) --no-print-directory lab-package lab-servers
 	@Tests/run.sh "disaster recovery" $(RUN_RECOVERY) --jobs $(JOBS) '$(if $(SEED),^sequences,$(FILTER))'
 
-TIMES ?= 20
 test-disturbances: setup program
 	@$(MAKE) --no-print-directory lab-package
-	@Tests/run.sh "disturbances" $(subst env PATH,env DISTURBANCE_ROUNDS=$(TIMES) PATH,$(RUN_RECOVERY)) --jobs 2 '^disturbances\..*$(FILTER)'
+	@Tests/run.sh "disturbances" $(RUN_RECOVERY) --jobs 1 '^disturbances\..*$(FILTER)'
 
 # One lab at a time: the tests measure how long commits pause.
 test-migration: setup program $(PATRONI:%=.build/patroni-%)

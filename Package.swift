@@ -13,9 +13,10 @@ let common: [SwiftSetting] = [
 let strict = common + [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
 /// Tests run once for each time they are compiled.
 let quick = common + [.unsafeFlags(["-Onone", "-gnone"], .when(configuration: .release))]
-/// The pure core is optimised in debug builds as well: the simulator runs thousands of cluster-minutes through it. `make demo` needs none.
-let isDemo = Context.environment["PGBASTION_DEMO"] != nil
-let pure: [SwiftSetting] = strict + (isDemo ? [] : [.unsafeFlags(["-O"], .when(configuration: .debug))])
+/// The pure core is optimised in debug builds as well: the simulator runs thousands of cluster-minutes through it. For `make demo` and
+/// `make check`, optimising would take longer than it saves.
+let isBrief = Context.environment["PGBASTION_DEMO"] != nil || Context.environment["PGBASTION_TARGETS"] != nil
+let pure: [SwiftSetting] = strict + (isBrief ? [] : [.unsafeFlags(["-O"], .when(configuration: .debug))])
 
 /// Commands, documents and wiring: most of the binary, and no loop in it is hot.
 let compact: [SwiftSetting] = strict + [.unsafeFlags(["-Osize"], .when(configuration: .release))]

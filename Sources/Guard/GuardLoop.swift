@@ -34,6 +34,7 @@ final class GuardLoop {
     private let shutdown: ShutdownMonitor = ShutdownMonitor()
     private let checksInvariants: Bool = InvariantLog.checksAreEnabled
     private var wakeAt: ClockStamp?
+    private var hadDaemon: Bool = false
     private var isRunning = true
     private var isCountingIdleTime = false
 
@@ -87,6 +88,7 @@ final class GuardLoop {
                 if let source = Source(rawValue: event.token) { handle(source) }
             }
             reapHelpers()
+            if exchange(&hadDaemon, with: connection != nil), connection == nil { feed(.daemonDisconnected) }
         }
         watchdog.end()
         unlink(arguments.socketPath)

@@ -50,7 +50,7 @@ import Testing
         #expect(bench.status.isSuspended != resumes && bench.status.state == .primary)
     }
 
-    @Test(arguments: ["token", "fence", "stop", "terminate", "timeout", "old daemon", "other cluster", "crash"])
+    @Test(arguments: ["token", "fence", "stop", "terminate", "timeout", "old daemon", "no daemon", "other cluster", "crash"])
     func `LE15: it is killed without running again`(cause: String) {
         var start = CoreBench.primary()
         start.feed(.cluster(ClusterID(rawValue: 1)))
@@ -65,6 +65,11 @@ import Testing
             #expect(bench.status.isSuspended)
             bench.advance(.milliseconds(1))
         case "old daemon": bench.feed(.useSuspension(timeout: nil))
+        case "no daemon":
+            bench.feed(.daemonDisconnected)
+            bench.advance(.milliseconds(9900))
+            #expect(bench.status.isSuspended)
+            bench.advance(.milliseconds(350))
         case "other cluster":
             bench.feed(.cluster(ClusterID(rawValue: 2)))
             bench.advance(.milliseconds(100))

@@ -1,4 +1,4 @@
-"""The upgrade runbooks under write load. They need the program of release a2fb647 in OLD_PROGRAM, which may be packed with xz."""
+"""The upgrade runbooks under write load. They need the program of release d4b8510 in OLD_PROGRAM, which may be packed with xz."""
 
 import lzma
 import os
@@ -10,6 +10,7 @@ from runbook_runs import report, run_unattended
 OLD_PROGRAM = os.environ.get("OLD_PROGRAM", "")
 PACKAGE = "/root/pgbastion.deb"
 NEW, OLD = "/root/new", "/root/old"
+OLD_VERSION = "1.1.0"
 
 
 def install_old_program(node):
@@ -49,17 +50,18 @@ def upgrade_and_roll_back(lab):
     run_unattended(operator, f"pre-upgrade -p to={version} -p binary={PACKAGE}", program=NEW)
     run_unattended(operator, f"{upgrade} -p sha256={checksum}", program=NEW)
     expect_program(nodes, NEW)
-    expect("upgrade finalize" in operator.run("pgbastion doctor upgrade", check=False), "doctor does not remind")
+    expect("upgrade finalize" not in operator.run("pgbastion doctor upgrade", check=False), "doctor asks to finalize an unchanged level")
     for node in reversed(nodes):
-        run_unattended(operator, f"rollback-node -p node={node.name} -p to=1.0.0 -p binary={OLD}", program=NEW)
+        run_unattended(operator, f"rollback-node -p node={node.name} -p to={OLD_VERSION} -p binary={OLD}", program=NEW)
         lab.wait_healthy(nodes)
     expect_program(nodes, OLD)
     run_unattended(operator, f"rolling-upgrade -p to={version} -p binary={NEW}", program=NEW, kills=True)
     expect_program(nodes, NEW)
     operator.type("pgbastion upgrade finalize")
-    refused = operator.run(f"pgbastion runbook run rollback-node -p node=node3 -p to=1.0.0 -p binary={OLD} --ssh --yes", check=False)
-    expect(refused.status == 3, "a rollback after `upgrade finalize` was not refused")
     run_unattended(operator, f"post-upgrade-verify -p to={version}")
+    # Both versions have the same feature level, so finalizing leaves the rollback possible.
+    run_unattended(operator, f"rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD}")
+    expect_program(nodes[2:], OLD)
     expect(servers(nodes) == before, "a server was restarted or changed its role")
 
 

@@ -30,6 +30,8 @@ package struct GuardCore: Sendable, Hashable {
     var fencing: FencePlan?
     /// LE13. The state stays `primary` meanwhile, which is what daemons and Raft leaders of earlier versions can read.
     var suspension: SuspensionPlan?
+    /// nil while a daemon is connected.
+    var daemonLeftAt: ClockStamp?
     var isEnding = false
     /// D8; nil: none is used.
     var watchdog: WatchdogDuty?
@@ -70,7 +72,8 @@ package struct GuardCore: Sendable, Hashable {
         case .postmasterExited(let waitStatus): postmasterExited(waitStatus, &out)
         case .sweepResult(let count): sweepFound(count, &out)
         case .suspensionResult(let running): suspensionPassFound(running: running, &out)
-        case .useSuspension(let timeout): status.suspensionTimeoutMilliseconds = timeout?.inMilliseconds
+        case .useSuspension(let timeout): (status.suspensionTimeoutMilliseconds, daemonLeftAt) = (timeout?.inMilliseconds, nil)
+        case .daemonDisconnected: daemonLeftAt = now
         case .checkpointAdvanced(let bytes): extendStop(checkpointBytes: bytes, now: now)
         case .rogueSignal(let signal): rogue(signal, &out)
         case .strangerIdentified(let stranger): strangerIdentified(stranger, &out)

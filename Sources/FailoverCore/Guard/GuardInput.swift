@@ -18,6 +18,8 @@ package enum GuardInput: Sendable, Hashable {
     case suspensionResult(running: Int)
     /// LE13: the connected daemon's `failover.suspension_timeout`; nil from a daemon that knows no suspension.
     case useSuspension(timeout: Duration?)
+    /// The connection to the daemon has ended. The next daemon begins with `useSuspension`.
+    case daemonDisconnected
     /// The shutdown checkpoint has advanced, and has written `bytes` so far.
     case checkpointAdvanced(bytes: UInt64)
     /// GU3: something nobody but this guard may do.

@@ -89,6 +89,7 @@ package final class SimDaemon {
         node = nil
         isConnected = false
         route = RoutingTable()
+        sim.after(0, on: machine.guardian.process) { [self] in machine.guardian.feed(.daemonDisconnected) }
         machine.client.proxyDied()
         machine.postgres.daemonDied()
     }
