@@ -1,5 +1,6 @@
 import ClusterModel
 import FailoverCore
+import NodeCore
 
 /// The guard's shell around `GuardCore`: what `GuardLoop` does, over the simulated server.
 package final class SimGuard {

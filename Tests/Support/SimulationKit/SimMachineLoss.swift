@@ -1,5 +1,7 @@
 import ClusterModel
 import FailoverCore
+import NodeCore
+import RaftCore
 
 /// PR7: one machine of a healthy cluster never returns, and the others must serve without it.
 enum SimMachineLoss {
