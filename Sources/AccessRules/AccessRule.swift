@@ -53,6 +53,12 @@ package struct AccessRule: Sendable, Hashable, Codable, CustomStringConvertible 
         return method == other.method && options == other.options && method != "ident"
     }
 
+    func moved(to address: RuleAddress) -> AccessRule {
+        var copy = self
+        copy.address = address
+        return copy
+    }
+
     /// The line for `pg_hba.conf`, with any passwords in its options.
     package var written: String {
         let names: [String] = [scope.databases, scope.users].map { $0.map(\.written).joined(separator: ",") }

@@ -2,7 +2,9 @@
 package struct IPNetwork: Sendable, Hashable, Codable, CustomStringConvertible {
     /// Without the bits outside the mask.
     private let address: [UInt8]
-    private let mask: [UInt8]
+    let mask: [UInt8]
+
+    static let loopback: [IPNetwork] = ["127.0.0.0/8", "::1"].compactMap { IPNetwork($0) }
 
     package init?(address: [UInt8], mask: [UInt8]) {
         guard address.count == mask.count, address.count == 4 || address.count == 16 else { return nil }
@@ -47,13 +49,20 @@ package struct IPNetwork: Sendable, Hashable, Codable, CustomStringConvertible {
         return IPNetwork(address: zip(address, other.address).map { $0 | $1 }, mask: zip(mask, other.mask).map { $0 | $1 })
     }
 
-    var isLoopback: Bool { ["127.0.0.0/8", "::1"].contains { IPNetwork($0)?.contains(network: self) == true } }
+    /// The network with another mask; nil if that is of the other address family.
+    func applying(mask: [UInt8]) -> IPNetwork? { IPNetwork(address: address, mask: mask) }
+
+    var isLoopback: Bool { IPNetwork.loopback.contains { $0.contains(network: self) } }
+
+    /// The length of the mask; nil if its bits are not contiguous.
+    var prefix: Int? {
+        let length = mask.reduce(0) { $0 + $1.nonzeroBitCount }
+        return IPNetwork(address: address, prefix: length) == self ? length : nil
+    }
 
     /// As `pg_hba.conf` takes it: CIDR notation where there is one, else the address and the mask.
     package var description: String {
-        let prefix: Int = mask.reduce(0) { $0 + $1.nonzeroBitCount }
-        let isContiguous: Bool = IPNetwork(address: address, prefix: prefix) == self
-        return AddressText.text(of: address) + (isContiguous ? "/\(prefix)" : " " + AddressText.text(of: mask))
+        AddressText.text(of: address) + (prefix.map { "/\($0)" } ?? " " + AddressText.text(of: mask))
     }
 }
 

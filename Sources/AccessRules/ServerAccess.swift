@@ -66,7 +66,7 @@ package struct ServerAccess: Sendable, Hashable, Codable {
         return transports.allSatisfy { transport in
             let direct: [Applicable] = applicable(to: client, over: transport).filter { $0.rule.origin == .operator }
             let proxied: [Applicable] = applicable(to: proxy, over: transport).filter { $0.rule.origin != .service }
-            return proxied.indices.allSatisfy { ServerAccess.isEntitled(to: proxied[$0].rule, after: proxied[..<$0], by: direct) }
+            return ServerAccess.isEntitled(to: proxied, by: direct)
         }
     }
 
@@ -86,15 +86,23 @@ package struct ServerAccess: Sendable, Hashable, Codable {
         }
     }
 
-    /// Whether the client's own rules give it everything that `granted` gives, apart from what the rules before `granted` decide.
-    private static func isEntitled(to granted: AccessRule, after earlier: ArraySlice<Applicable>, by own: [Applicable]) -> Bool {
-        func isShadowed(_ scope: RuleScope) -> Bool { earlier.contains { $0.isCertain && $0.rule.scope.contains(scope) } }
-        guard granted.strength != .reject, !isShadowed(granted.scope) else { return true }
-        for candidate in own where candidate.rule.scope.mayOverlap(granted.scope) && !isShadowed(candidate.rule.scope) {
-            guard granted.demandsAsMuch(as: candidate.rule) else { return false }
-            if candidate.isCertain, candidate.rule.scope.contains(granted.scope) { return true }
+    /// Whether the client's own rules give it everything that each of `granted` gives, apart from what the rules before that one decide.
+    private static func isEntitled(to granted: [Applicable], by own: [Applicable]) -> Bool {
+        let (grantedScopes, ownScopes) = (ScopeIndex(granted.map(\.rule.scope)), ScopeIndex(own.map(\.rule.scope)))
+        let certain = RuleSet(granted.indices.filter { granted[$0].isCertain })
+        // The first granted rule that decides all sessions of each own rule.
+        let shadows = own.map { grantedScopes.first(containing: $0.rule.scope, among: certain) ?? granted.count }
+        let all = RuleSet(own.indices)
+        return granted.indices.allSatisfy { position in
+            let rule = granted[position].rule
+            guard rule.strength != .reject, grantedScopes.first(containing: rule.scope, among: certain.before(position)) == nil
+            else { return true }
+            let deciding = ownScopes.first(overlapping: rule.scope, among: all) { index in
+                guard shadows[index] >= position else { return false }
+                return !rule.demandsAsMuch(as: own[index].rule) || (own[index].isCertain && own[index].rule.scope.contains(rule.scope))
+            }
+            return deciding.map { rule.demandsAsMuch(as: own[$0].rule) } ?? false
         }
-        return false
     }
 }
 

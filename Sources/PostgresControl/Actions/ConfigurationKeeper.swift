@@ -22,6 +22,7 @@ actor ConfigurationKeeper: ServerComponent {
     private var access: AccessOrder?
     /// The version of the cluster's rules that cannot be loaded here.
     private var rejected: (mark: String?, error: BastionError)?
+    private let derivedLines: LastResult<LocalConfiguration.Derivation, [String]> = LastResult()
     nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
 
     init(server: LocalServer) {
@@ -116,6 +117,7 @@ actor ConfigurationKeeper: ServerComponent {
         var configuration = LocalConfiguration(input: input, layout: layout, members: members, enforcesTLS: enforcesTLS)
         configuration.syncsSlots = DataDirectory.version(input.dataDirectory)?.syncsSlots ?? false
         configuration.admitsProxies = access?.isEnforced
+        configuration.derivedLines = derivedLines
         return configuration
     }
 

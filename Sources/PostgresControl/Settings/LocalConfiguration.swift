@@ -5,6 +5,14 @@ import Glibc
 /// Our marked parts of the operator's files: one line of `postgresql.conf`, one block each of `pg_hba.conf` and
 /// `pg_ident.conf`. Everything else in them is left as it is.
 struct LocalConfiguration: Sendable {
+    /// What the derived lines depend on. The rules are parsed, so included files and the machine's addresses count too.
+    struct Derivation: Sendable, Equatable {
+        var rules: [AccessRule]
+        var replicationUser: String
+        var rewindUser: String
+        var proxies: [String]
+    }
+
     static let includeMark = "# pgbastion: keep this line last"
     static let identMap = "pgbastion"
     /// For a copy that came without `pg_hba.conf`.
@@ -23,6 +31,7 @@ struct LocalConfiguration: Sendable {
     var replacement: AccessText?
     /// `AccessText.mark` of the cluster's rules that the operator's came from.
     var mark: String?
+    var derivedLines: LastResult<Derivation, [String]> = LastResult()
 
     /// Brings all files into the wanted form; files that are right already are not touched.
     func apply() throws(BastionError) {
@@ -71,8 +80,11 @@ struct LocalConfiguration: Sendable {
         // This node's own proxy connects from the node's address, or from any local one if that is a name.
         let own: String = IPHost(input.nodeAddress) == nil ? "samehost" : input.nodeAddress
         let isEnforced: Bool = admitsProxies ?? presentBlock.contains(ManagedBlock.proxyHeading)
-        return ManagedBlock.derivedLines(
-            for: rules, replicationUser: input.replicationUser, rewindUser: input.rewindUser, proxies: isEnforced ? members + [own] : [])
+        let derivation = Derivation(
+            rules: rules, replicationUser: input.replicationUser, rewindUser: input.rewindUser, proxies: isEnforced ? members + [own] : [])
+        return derivedLines.value(for: derivation) {
+            ManagedBlock.derivedLines(for: $0.rules, replicationUser: $0.replicationUser, rewindUser: $0.rewindUser, proxies: $0.proxies)
+        }
     }
 
     /// AG23: the superuser only over the local socket; the service users only from members.
