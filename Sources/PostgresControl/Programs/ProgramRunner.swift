@@ -28,7 +28,7 @@ struct ProgramResult: Sendable {
 struct ProgramRunner: Sendable {
     /// Limit: lines kept of one program; older ones are dropped.
     static let keptLines = 400
-    /// Limit: `pgbackrest info` prints all backups as one line.
+    /// Limit: `pgbackrest info` prints all backups as one line. A longer one is cut: `pg_waldump` prints a logical message in full.
     private static let longestLine: Int = 16 << 20
     /// No password, and no look into the home directory. A missing file is silent; any other kind makes libpq print.
     static let noPassfile = "/nonexistent/passfile"
@@ -132,13 +132,19 @@ struct ProgramRunner: Sendable {
         _ end: @Sendable () throws -> Void
     ) async throws -> [String] {
         var kept: [String] = []
+        var splitter = LineSplitter(maximumLineBytes: longestLine)
+        func take(_ line: String) throws(BastionError) {
+            try onLine?(line)
+            let text = line.trimmedLine
+            if !text.isEmpty { kept.append(text) }
+            if kept.count > keptLines { kept.removeFirst(keptLines / 2) }
+        }
         do {
-            for try await line in stream.strings(bufferingPolicy: .maxLineLength(longestLine)) {
-                try onLine?(line)
-                let text = line.trimmedLine
-                if !text.isEmpty { kept.append(text) }
-                if kept.count > keptLines { kept.removeFirst(keptLines / 2) }
+            for try await buffer in stream {
+                let lines = buffer.withUnsafeBytes { splitter.lines(endingIn: $0) }
+                for line in lines { try take(line) }
             }
+            if let line = splitter.takeLine() { try take(line) }
         } catch {
             try end()
             throw error

@@ -32,12 +32,35 @@ struct WALEnd: Sendable {
         if let record = quiet.lines.compactMap(WALRecordLine.lastRead).last {
             return record == .zero ? nil : try await end(ofRecordAt: record, timeline: timeline)
         }
-        if quiet.lines.contains(where: { $0.contains("could not find a valid record") }) { return nil }
-        // WAL that ends exactly with its last segment gives no error; the last line tells.
-        guard quiet.succeeded, let full = try await dump(timeline, start, []) else {
-            throw quiet.error("could not read the WAL from \(start) on", code: .corrupt)
+        guard try foundRecord(quiet, from: start), let last = lookup.lastSegment(of: timeline) else { return nil }
+        // WAL that reaches the end of its last segment, as after a full disk, gives no error that would name the last record.
+        let record = try await lastRecord(from: start, before: LSN((last + 1) * segmentBytes), timeline: timeline)
+        return try await end(ofRecordAt: record, timeline: timeline)
+    }
+
+    /// Where the last whole record begins, by bisection; a listing of all records would be larger than the WAL itself.
+    ///
+    /// - Precondition: The WAL is valid from `start` to `limit`, and has a whole record there.
+    private func lastRecord(from start: LSN, before limit: LSN, timeline: TimelineID) async throws(BastionError) -> LSN {
+        // Invariant: a whole record begins at or after `low`, and none at or after `high`. Both count in units of the alignment.
+        var low = (start.rawValue + WALAddress.alignment - 1) / WALAddress.alignment
+        var high = limit.rawValue / WALAddress.alignment
+        while low + 1 < high {
+            let middle = low + (high - low) / 2
+            let position = LSN(middle * WALAddress.alignment)
+            guard let probe = try await dump(timeline, position, ["-q", "-n", "1"]) else {
+                throw BastionError(.corrupt, "could not read the WAL from \(position) on", detail: "there is no such file")
+            }
+            if try foundRecord(probe, from: position) { low = middle } else { high = middle }
         }
-        return full.lines.compactMap(WALRecordLine.init).last.map(end)
+        return LSN(low * WALAddress.alignment)
+    }
+
+    /// Safety: only the program's own word counts as "no record". Any other failure would make the WAL seem shorter than it is.
+    private func foundRecord(_ result: ProgramResult, from start: LSN) throws(BastionError) -> Bool {
+        if result.succeeded { return true }
+        if result.lines.contains(where: { $0.contains("could not find a valid record") }) { return false }
+        throw result.error("could not read the WAL from \(start) on", code: .corrupt)
     }
 
     /// A switch record counts to the end of its segment.

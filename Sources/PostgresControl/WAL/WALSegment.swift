@@ -56,6 +56,8 @@ enum WALRecordHead {
 /// - Source: PostgreSQL's `xlog_internal.h`: pages of 8 KiB begin with a header, the first of a segment with a longer one.
 enum WALAddress {
     static let page: UInt64 = 8192
+    /// Records begin at multiples of it.
+    static let alignment: UInt64 = 8
     static let shortHeader: UInt64 = 24
     static let longHeader: UInt64 = 40
 
@@ -70,6 +72,6 @@ enum WALAddress {
             if left == 0 { break }
             position += position % segmentBytes == 0 ? longHeader : shortHeader
         }
-        return LSN((position + 7) & ~7)
+        return LSN((position + alignment - 1) / alignment * alignment)
     }
 }
