@@ -357,6 +357,8 @@ package struct JobProgress: Sendable, Codable, Hashable {
     package var recentOutput: [String]?
     /// Why the node does not follow although it should, and what to do; nil when nothing is in its way for long.
     package var obstacle: String?
+    /// What the node waits for, which need not be a problem; nil while it serves as the primary or follows, or if its version does not say.
+    package var waitsFor: String?
     /// The one of `postgresql.clone.methods` that makes, or made, the copy.
     package var method: String?
     /// Those that were tried before it, each with its reason.

@@ -31,6 +31,16 @@ import Testing
         #expect(lines[2] == "operation op-48231 · switchover · node1 -> node2 · phase stop")
     }
 
+    @Test func `status says what a node waits for, which is no finding, unless the node is unreachable`() async throws {
+        var view = ExampleCluster.healthy
+        view.nodes[1].job.waitsFor = "WAL from node1\nforged"
+        view.nodes[2].job.waitsFor = "its lease"
+        #expect(StatusOutput(view).findings.isEmpty && StatusOutput(view).nodes[2].waitsFor == "its lease")
+        view.nodes[2].state = "unreachable"
+        let lines = try await text("status", on: RecordedGateway(view)).split(separator: "\n")
+        #expect(lines.dropFirst(5) == [#"node2 waits for WAL from node1\nforged"#])
+    }
+
     @Test func `status shows who is drained or fenced`() async throws {
         let gateway = example { view in
             view.nodes[1].drained = true

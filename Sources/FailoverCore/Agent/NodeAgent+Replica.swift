@@ -73,7 +73,7 @@ extension NodeAgent {
     }
 
     /// AG12: while paused nothing is started by itself; what an operation or directive asks for is.
-    private func mayStart(_ c: AgentContext) -> Bool {
+    func mayStart(_ c: AgentContext) -> Bool {
         guard c.state.paused != nil else { return true }
         return c.state.operation?.from == c.me || isSwitchoverTarget(c) || memory.runningDirective != nil
     }

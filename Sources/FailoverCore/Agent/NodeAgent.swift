@@ -177,6 +177,7 @@ package struct NodeAgent: Sendable {
         // The delay of a replica that is tagged nofailover surprises nobody.
         let unfit: String? = c.record?.tags.nofailover == true ? c.unfitToLead : r.unfitToLead
         r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
+        r.job.waitsFor = NodeWait.text(agent: self, context: c)
         r.upstreamEnd = c.state.isStandby && !c.state.hasDiverged(data: c.facts?.dataID) ? memory.upstreamEnd : nil
         (r.upstream, r.upstreamError) = (memory.upstream.answer, memory.upstream.error)
         r.acknowledgesWhenServing = true

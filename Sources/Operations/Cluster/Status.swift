@@ -215,6 +215,7 @@ extension StatusOutput {
         lines += (waitingRuns ?? []).map(\.statusLine)
         lines.append(table)
         lines += (recoveries ?? []).map { "\($0.node) \($0.summary)" }
+        lines += nodes.compactMap { node in node.waitsFor.map { "\(node.name) waits for \(VisibleText.line($0))" } }
         // What keeps a single server from running or following, in its own words.
         lines += findings.filter { finding in nodes.contains { finding.hasPrefix($0.name + ": ") } }
         lines += (hints ?? []).flatMap(\.lines)

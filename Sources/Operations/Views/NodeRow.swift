@@ -41,6 +41,8 @@ package struct NodeRow: Codable, Sendable, Hashable {
     package var tags: NodeTagValues?
     /// What would fail at the next connection, reload, restart or promotion; nil when nothing would.
     package var readinessProblems: [String]?
+    /// What a data node waits for while it neither serves as the primary nor follows; nil otherwise, and while it is unreachable.
+    package var waitsFor: String?
 
     /// A clone, rewind or restore, under way or the last one.
     package struct JobRow: Codable, Sendable, Hashable {
@@ -76,6 +78,7 @@ extension NodeRow {
         job.failedMethods = node.job.failedMethods
         tags = node.tags?.unusual
         readinessProblems = node.readinessProblems
+        waitsFor = node.state == "unreachable" ? nil : node.job.waitsFor
     }
 
     /// A member of Raft that has not registered itself yet.
@@ -130,6 +133,7 @@ extension NodeRow {
         table.add("host", host + (postgresPort.map { " (postgresql port \($0))" } ?? ""))
         table.add("role", role.rawValue)
         table.add("state", stateText)
+        if let waitsFor { table.add("waits for", waitsFor) }
         table.add("standing", standing.orDash + (standingReason.map { " (\($0))" } ?? ""))
         table.add("raft", raft)
         table.add("healthy", healthy ? "yes" : "no")
