@@ -16,6 +16,7 @@ struct NodeWait {
     /// nil exactly when the node serves as the primary, streams, or replays the archive as its tag asks.
     static func text(agent: NodeAgent, context: AgentContext) -> String? {
         guard let status = context.guardStatus else { return "a connection to its guard" }
+        if status.isSuspended { return "a new lease from a Raft leader, which resumes its suspended server" }
         let wait = NodeWait(agent: agent, c: context)
         guard !wait.isInService else { return nil }
         return wait.processWait(status: status) ?? wait.jobWait ?? wait.dataWait ?? wait.serverWait ?? wait.roleWait

@@ -169,7 +169,9 @@ extension GuardCore {
         status.fenceAt = status.deadline == nil ? nil : fenceAt(out.now)
         status.suspension = suspension.map { GuardSuspension(since: $0.since, isConfirmed: $0.isConfirmed) }
         // LE1 leaves no deadline, but without one the daemon and the proxy would take the lease for an endless one.
-        if let suspension, status.deadline == nil { (status.deadline, status.fenceAt) = (suspension.since, suspension.since) }
+        if let since = suspension?.since, status.deadline == nil {
+            (status.deadline, status.fenceAt) = (since, since.advanced(by: .zero - stopBudget))
+        }
         status.holdID = hold?.id
         status.clusterID = clusterID
         status.watchdog = watchdogStatus

@@ -11,7 +11,7 @@ enum SimMachineLoss {
             let other = sim.random.pick(sim.machines.filter(\.isWanted))
         else { return }
         let lost = sim.random.chance(0.6) ? primary : other
-        guard lost !== primary || hasProvenSuccessor(state) else { return }
+        guard lost !== primary || hasProvenSuccessor(state, in: sim) else { return }
         sim.tell("\(lost.name) is lost for good")
         sim.mark("machine lost for good")
         // In half of the runs nobody can tell at first whether it is the machine or the network.
@@ -30,7 +30,10 @@ enum SimMachineLoss {
         sim.judgeCommits(on: next)
     }
 
-    private static func hasProvenSuccessor(_ state: ClusterState) -> Bool {
+    private static func hasProvenSuccessor(_ state: ClusterState, in sim: Simulation) -> Bool {
+        // SE1: a replica that was cloned a moment ago cannot vouch for its former data.
+        let members = state.synchronous.rules.flatMap(\.members)
+        guard members.allSatisfy({ sim.machine($0.node)?.postgres.files.dataID == $0.dataID }) else { return false }
         let replicas = state.dataNodes.filter { $0.name != state.primary?.node }
         return !replicas.isEmpty && replicas.allSatisfy { !$0.tags.nofailover } && (state.synchronous.current?.required ?? 0) > 0
     }
