@@ -1,5 +1,7 @@
 import ClusterModel
 import FailoverCore
+import NodeCore
+import Operations
 import SimulationKit
 import Testing
 
