@@ -8,7 +8,7 @@ extension BastionNode {
     mutating func renewLease() {
         guard !shutdown.isDone, let request = leaseRenewer.requestIfDue(state: state, guardStatus: guardStatus, now: now) else { return }
         sendToLeader(.leaseRequest(request, relayed: false))
-        guard leaseRenewer.needsRelay else { return }
+        guard leaseRenewer.needsRelay(guardStatus: guardStatus, knowsLeader: raft.leader != nil, now: now) else { return }
         for member in otherMembers where member.rawValue != raft.leader?.rawValue {
             send(.leaseRequest(request, relayed: true), to: member)
         }

@@ -166,7 +166,7 @@ struct ClusterObservation {
             let contact = progress[server].map { Int64($0.ticksSinceContact) * 10 }
             var peer = PeerView(
                 name: node.name, address: PeerEndpoint(node).address, suffrage: isVoter ? .voter : .learner,
-                isLeader: mine, reachable: mine || (contact ?? .max) < 1000)
+                isLeader: mine, reachable: self.contact(with: server) != .silent)
             peer.lastContactMilliseconds = mine ? 0 : contact
             peer.matchIndex = mine ? raft.durableIndex.rawValue : progress[server]?.matchIndex.rawValue
             peer.version = reports[node.name]?.report.version

@@ -30,6 +30,9 @@ import Testing
     @Test func `a primary that was stopped for its disk is not appointed again on it (DE4)`() throws {
         let bench = PolicyBench()
         bench.reports[name("a")]?.facts?.storage = .stalled
+        _ = bench.decide()
+        bench.wait(8000)
+        bench.renew()
         #expect(bench.step().rules.contains("DE4"))
         // Once it is stopped nothing is known of its disk any more.
         bench.set("a", .stopped, lsn: 950)
@@ -81,6 +84,9 @@ import Testing
     @Test func `a new leader knows as well why the old primary was left, and takes a small loss that is allowed instead (DE4)`() throws {
         let bench = PolicyBench(StateBench.serving())
         bench.reports[name("a")]?.facts?.storage = .stalled
+        _ = bench.decide()
+        bench.wait(8000)
+        bench.renew()
         let start = bench.decide()
         let command = try #require(start.command)
         let entry = ClusterEntry(actor: "policy", proposedTerm: 1, wallTime: 1, rules: start.rules, command: command)

@@ -109,6 +109,7 @@ import Testing
         #expect(bench.status.isSuspended && bench.status.deadline == bench.now)
         // Seed 115: the daemon reads the stop budget from these two, and with none it killed the guard at once.
         #expect(bench.status.fenceAt == bench.now.advanced(by: .milliseconds(-500)))
+        bench.advance(.milliseconds(1))
         bench.arm(1)
         #expect(!bench.status.isSuspended)
     }

@@ -22,6 +22,10 @@ class Disturbance:
     def reboots_replicas(self) -> bool:
         return self.action in (reboot, cut_power)
 
+    @property
+    def drops_links(self) -> bool:
+        return self.action is drop_links
+
     def happen(self, primary: Machine, nodes: list[Machine]) -> None:
         hit = {"primary": [primary], "replicas": [node for node in nodes if node is not primary], "all": nodes}[self.target]
         primary.lab.log(f"{', '.join(node.name for node in hit)}: {self.action.__name__} for {self.seconds} s")

@@ -22,6 +22,8 @@ from test_upgrades import NEW, OLD_PROGRAM, expect_program, install_old_program
 ROUNDS = int(os.environ.get("DISTURBANCE_ROUNDS") or 20)
 # Seconds from the end of a disturbance to a commit in a new local session. `make test` shares its CPUs with a compiler and other labs.
 RESUME_LIMIT, SHARED_RESUME_LIMIT = 2, 10
+# A commit also waits for a replica, whose kernel repeats the SYN of its new connection after 1 s and then after 2 s.
+SYN_BACKOFF = 2
 # After 30 s without a link, TCP may wait as long again before it retransmits.
 SESSION_TIMEOUT = 120
 UNLOGGED_ROWS = 100
@@ -125,12 +127,15 @@ def routes_to(primary, other, disturbance, has_virtual_ip):
 
 def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False):
     disturbance, primary, delays = DISTURBANCES[name], nodes[0], []
+    local_delays = []
     before = identity(primary)
     for number in range(1, rounds + 1):
         with Sessions(lab, routes_to(primary, nodes[1 + number % 2], disturbance, has_virtual_ip)) as sessions:
             sessions.wait_for_load()
             disturbance.happen(primary, nodes)
             ended = time.monotonic()
+            primary.sql("SET synchronous_commit = local; SELECT txid_current()")
+            local_delays.append(time.monotonic() - ended)
             wait(f"{name}, round {number}: a commit on {primary.name}", 30, lambda: lab.ledger.write(primary, 1), interval=0.02)
             delays.append(time.monotonic() - ended)
             lab.log(f"round {number}: writes resumed after {delays[-1]:.2f} s")
@@ -142,9 +147,12 @@ def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False)
     lab.check_rows()
     print(
         f"{name}{' with a virtual IP' if has_virtual_ip else ''}: {rounds} rounds without a restart or a lost session; writes resumed "
-        f"after {statistics.median(delays):.2f} s (median), {max(delays):.2f} s (maximum); {len(lab.ledger.acknowledged)} rows kept"
+        f"after {statistics.median(delays):.2f} s (median), {max(delays):.2f} s (maximum), "
+        f"without a replica after at most {max(local_delays):.2f} s; {len(lab.ledger.acknowledged)} rows kept"
     )
-    expect(max(delays) <= limit, f"{name}: writes resumed after more than {limit} s: {[round(delay, 2) for delay in delays]}")
+    backoff = SYN_BACKOFF if disturbance.drops_links else 0
+    for found, allowed in ((local_delays, limit), (delays, limit + backoff)):
+        expect(max(found) <= allowed, f"{name}: writes resumed after more than {allowed} s: {[round(delay, 2) for delay in found]}")
 
 
 def repeat(name, lab):

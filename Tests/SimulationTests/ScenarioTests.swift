@@ -80,8 +80,9 @@ import Testing
         #expect(moved, "\(sim.story.last(30).joined(separator: "\n"))")
         sim.run(for: seconds(3))
         let pause = sim.machines.map(\.client.longestPause).max() ?? 0
-        // wal_retrieve_retry_interval: a receiver that has just failed waits so long for its next try.
-        expect(pause - milliseconds(500), within: .switchover, sim)
+        // wal_retrieve_retry_interval: a receiver that has just failed waits so long for its next try, 500 ms. Meanwhile the reload of the
+        // synchronous names reaches the new primary's processes, which the simulator lets take up to 1 s (AS5).
+        expect(pause - milliseconds(1000), within: .switchover, sim)
         expectWhole(sim)
     }
 

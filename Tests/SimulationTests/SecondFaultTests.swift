@@ -180,6 +180,8 @@ import Testing
         sim.run(for: milliseconds(500))
         old.crash()
         sim.run(for: seconds(12))
+        #expect(sim.leaderState?.operation == nil, "DE2: a suspended primary could still return")
+        sim.run(for: seconds(60))
         let waiting = try #require(sim.leaderState?.operation)
         #expect(waiting.isAutomatic && waiting.phase == .pledge, "nobody can prove that nothing is lost")
         var answer: Result<ClusterReply, BastionError>?

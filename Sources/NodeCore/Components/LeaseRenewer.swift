@@ -5,6 +5,8 @@ import FailoverCore
 struct LeaseRenewer: Sendable {
     /// Limit: between requests while the guard does not have the token yet.
     private static let firstRequestInterval: Duration = .milliseconds(50)
+    /// Limit: covers the rest of the lease, in which one request can still prevent a failover.
+    private static let blindRelayTimeout: Duration = .seconds(1)
 
     private let member: MemberID
     private var holder: LeaseHolder
@@ -15,7 +17,13 @@ struct LeaseRenewer: Sendable {
     }
 
     /// D4: after two unanswered renewals, requests also go through every other member.
-    var needsRelay: Bool { holder.unanswered > 2 }
+    ///
+    /// A suspended primary that hears no Raft leader soon gives that up. It may be able to send and not to receive, and its requests
+    /// would then keep the lease from expiring (PR7).
+    func needsRelay(guardStatus: GuardStatus?, knowsLeader: Bool, now: ClockStamp) -> Bool {
+        guard holder.unanswered > 2 else { return false }
+        return knowsLeader || guardStatus?.suspension.map { now.since($0.since) < Self.blindRelayTimeout } ?? true
+    }
 
     /// nil unless this node is the primary.
     func nextRequestAt(state: ClusterState) -> ClockStamp? {
