@@ -34,26 +34,35 @@ struct WALEnd: Sendable {
         }
         guard try foundRecord(quiet, from: start), let last = lookup.lastSegment(of: timeline) else { return nil }
         // WAL that reaches the end of its last segment, as after a full disk, gives no error that would name the last record.
-        let record = try await lastRecord(from: start, before: LSN((last + 1) * segmentBytes), timeline: timeline)
+        let record = try await lastRecord(from: start, lastSegment: last, timeline: timeline)
         return try await end(ofRecordAt: record, timeline: timeline)
     }
 
     /// Where the last whole record begins, by bisection; a listing of all records would be larger than the WAL itself.
     ///
-    /// - Precondition: The WAL is valid from `start` to `limit`, and has a whole record there.
-    private func lastRecord(from start: LSN, before limit: LSN, timeline: TimelineID) async throws(BastionError) -> LSN {
+    /// - Precondition: The WAL is valid from `start` to the end of `lastSegment`, and has a whole record there.
+    private func lastRecord(from start: LSN, lastSegment: UInt64, timeline: TimelineID) async throws(BastionError) -> LSN {
+        // The segment first: nothing is found in the padding after a switch record, although later segments may have records.
+        var segment = lastSegment
+        while segment * segmentBytes > start.rawValue {
+            if try await hasRecord(from: LSN(segment * segmentBytes), timeline: timeline) { break }
+            segment -= 1
+        }
         // Invariant: a whole record begins at or after `low`, and none at or after `high`. Both count in units of the alignment.
-        var low = (start.rawValue + WALAddress.alignment - 1) / WALAddress.alignment
-        var high = limit.rawValue / WALAddress.alignment
+        var low = (max(start.rawValue, segment * segmentBytes) + WALAddress.alignment - 1) / WALAddress.alignment
+        var high = (segment + 1) * segmentBytes / WALAddress.alignment
         while low + 1 < high {
             let middle = low + (high - low) / 2
-            let position = LSN(middle * WALAddress.alignment)
-            guard let probe = try await dump(timeline, position, ["-q", "-n", "1"]) else {
-                throw BastionError(.corrupt, "could not read the WAL from \(position) on", detail: "there is no such file")
-            }
-            if try foundRecord(probe, from: position) { low = middle } else { high = middle }
+            if try await hasRecord(from: LSN(middle * WALAddress.alignment), timeline: timeline) { low = middle } else { high = middle }
         }
         return LSN(low * WALAddress.alignment)
+    }
+
+    private func hasRecord(from position: LSN, timeline: TimelineID) async throws(BastionError) -> Bool {
+        guard let probe = try await dump(timeline, position, ["-q", "-n", "1"]) else {
+            throw BastionError(.corrupt, "could not read the WAL from \(position) on", detail: "there is no such file")
+        }
+        return try foundRecord(probe, from: position)
     }
 
     /// Safety: only the program's own word counts as "no record". Any other failure would make the WAL seem shorter than it is.
