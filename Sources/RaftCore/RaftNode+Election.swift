@@ -1,4 +1,4 @@
-/// Elections (thesis 3.4, 3.6.1, 3.9, 4.2.3, 9.6; RA1 to RA3, RA16, RA28).
+/// Elections (thesis 3.4, 3.6.1, 3.9, 4.2.3, 9.6; RA1 to RA3, RA16).
 extension RaftNode {
     /// Acts as if the election timeout had fired. A server that may not lead does nothing.
     package mutating func campaign() { campaign(byTransfer: false) }
@@ -36,7 +36,7 @@ extension RaftNode {
     /// nil unless a pre-vote is under way that is to be repeated.
     var preVoteRetryInterval: Int? { state == .precandidate ? settings.preVoteRetryTicks : nil }
 
-    /// RA4. RA28: it asks for pre-votes at once, which raises no term and is ignored wherever another leader is heard.
+    /// RA4. RA2: it asks for pre-votes at once, which raises no term and is ignored wherever another leader is heard.
     mutating func stepDownWithoutQuorum() {
         becomeFollower(term: term, leader: nil)
         if settings.preVote, settings.preVoteRetryTicks != nil { campaign() }
@@ -92,7 +92,7 @@ extension RaftNode {
         requestVotes(term: term.next, .init(lastIndex: log.lastIndex, lastTerm: log.lastTerm, preVote: true))
     }
 
-    /// RA28: after a time without a quorum, the former leader probably returns at the same moment, and it has the virtual IP's sessions.
+    /// RA2: after a time without a quorum, the former leader probably returns at the same moment, and it has the virtual IP's sessions.
     /// A member yields only once, or a slow network would never elect it.
     private mutating func wonPreVote() {
         let grace = settings.formerLeaderGraceTicks

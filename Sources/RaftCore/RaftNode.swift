@@ -32,11 +32,11 @@ package struct RaftNode: Sendable {
     var electionElapsed = 0
     var electionTimeout = 0
     var votes: [ServerID: Bool] = [:]
-    /// RA28: the latest term in which this server led, since its start.
+    /// RA2: the latest term in which this server led, since its start.
     var ledTerm: Term?
-    /// RA28: for how long this server has been a precandidate without a break.
+    /// RA2: for how long this server has been a precandidate without a break.
     var precandidateTicks = 0
-    /// RA28: it has waited for the former leader, and has known no leader since.
+    /// RA2: it has waited for the former leader, and has known no leader since.
     var hasYielded = false
     var assembly: SnapshotAssembly?
     var storage: StorageProgress
@@ -176,7 +176,7 @@ extension RaftNode {
     private mutating func acceptHigherTerm(_ message: RaftMessage) -> Bool {
         switch message.body {
         case .voteRequest(let request):
-            // RA28: a leader that asks for votes has stepped down, however recently its heartbeats arrived.
+            // RA2: a leader that asks for votes has stepped down, however recently its heartbeats arrived.
             if settings.preVoteRetryTicks != nil, message.from == leader { leader = nil }
             if isSticky && !request.transfer { return false }
             if !request.preVote { becomeFollower(term: message.term, leader: nil) }

@@ -19,7 +19,7 @@ struct LostQuorumTests {
     }
 
     @Test(arguments: [3, 5], [190, 200, 807, 3003])
-    func `RA28: the former leader leads again within one retry after the links return`(count: Int, dropTicks: Int) {
+    func `RA2: the former leader leads again within one retry after the links return`(count: Int, dropTicks: Int) {
         var cluster = led(count, seed: dropTicks)
         dropAllLinks(of: &cluster, ticks: dropTicks)
         #expect(cluster.leaders.isEmpty)
@@ -29,7 +29,7 @@ struct LostQuorumTests {
         #expect(cluster[1].term == term(2))
     }
 
-    @Test(arguments: 1...10) func `RA28: the former leader also wins when its link returns a little later`(seed: Int) {
+    @Test(arguments: 1...10) func `RA2: the former leader also wins when its link returns a little later`(seed: Int) {
         var cluster = led(seed: seed)
         dropAllLinks(of: &cluster, ticks: 800)
         cluster.isolated = [server(1)]
@@ -39,7 +39,7 @@ struct LostQuorumTests {
         #expect(cluster.leaders == [1])
     }
 
-    @Test(arguments: 1...10) func `RA28: without the former leader another one is elected after the grace period`(seed: Int) {
+    @Test(arguments: 1...10) func `RA2: without the former leader another one is elected after the grace period`(seed: Int) {
         var cluster = led(seed: seed)
         dropAllLinks(of: &cluster, ticks: 800)
         cluster.crash(1)
@@ -47,14 +47,14 @@ struct LostQuorumTests {
         #expect(cluster.leaders.count == 1)
     }
 
-    @Test(arguments: 1...10) func `RA28: a crashed leader is replaced without a grace period`(seed: Int) {
+    @Test(arguments: 1...10) func `RA2: a crashed leader is replaced without a grace period`(seed: Int) {
         var cluster = led(seed: seed)
         cluster.crash(1)
         cluster.tick(144)
         #expect((2...3).contains { cluster[$0].term > term(1) })
     }
 
-    @Test func `RA28: a heartbeat that arrives late does not make members ignore its sender's pre-vote`() {
+    @Test func `RA2: a heartbeat that arrives late does not make members ignore its sender's pre-vote`() {
         var cluster = led()
         cluster.sent = []
         dropAllLinks(of: &cluster, ticks: 200)
@@ -73,7 +73,7 @@ struct LostQuorumTests {
         #expect(cluster.ids.allSatisfy { cluster[$0.number].term == term(1) })
     }
 
-    @Test func `RA28: a member yields only once, so answers that are always late still elect it`() {
+    @Test func `RA2: a member yields only once, so answers that are always late still elect it`() {
         var cluster = led()
         dropAllLinks(of: &cluster, ticks: 200)
         cluster.crash(1)

@@ -7,7 +7,7 @@ import Waiting
 
 /// The timeouts that would end each drop in another way are set beyond the tests' deadlines.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "only root may filter a TCP socket")) struct SilentDropTests {
-    @Test func `RA27: a stalled connection is replaced once the peer can be reached`() async throws {
+    @Test func `RA26: a stalled connection is replaced once the peer can be reached`() async throws {
         let a = try TestNode(1, adjust: { $0.silenceTimeout = .seconds(60) })
         let b = try TestNode(2, adjust: { $0.silenceTimeout = .seconds(60) })
         try await connect(a, to: b)
@@ -28,7 +28,7 @@ import Waiting
         await b.transport.stop()
     }
 
-    @Test func `RA27: a connection that timed out returns without waiting for the backoff`() async throws {
+    @Test func `RA26: a connection that timed out returns without waiting for the backoff`() async throws {
         let a = try TestNode(
             1,
             adjust: {

@@ -3,7 +3,7 @@ import NIOCore
 
 /// Keeps one lane to one peer connected: dials, waits, dials again. Used on the transport's event loop only.
 ///
-/// RA27: when the connection stalls or ends, a `ReachabilityProbe` runs beside that, and its answer brings a new connection at once.
+/// RA26: when the connection stalls or ends, a `ReachabilityProbe` runs beside that, and its answer brings a new connection at once.
 final class LaneLink {
     /// Limit: the kernel is asked at most this often whether the connection has stalled.
     private static let stallCheckInterval: TimeAmount = .milliseconds(50)

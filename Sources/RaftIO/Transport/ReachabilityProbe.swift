@@ -2,7 +2,7 @@ import Glibc
 import NIOCore
 import NIOPosix
 
-/// Finds the moment at which a peer's machine can be reached again (RA27). Used on the transport's event loop only.
+/// Finds the moment at which a peer's machine can be reached again (RA26). Used on the transport's event loop only.
 ///
 /// TCP repeats a lost segment ever more seldom, and a SYN only after a second. The probe therefore begins a new connection at every
 /// interval, without waiting for the earlier ones. It sends no data, and resolves no name: the resolver may be cut off too.
