@@ -20,6 +20,45 @@ import Testing
         return bench
     }
 
+    @Test(arguments: [(UInt64(8000), UInt64(16 << 20), false), (8008, 16 << 20, true), (8000, 9000, true)])
+    func `a replica that waits at the fork for the rest of a record has not diverged (AG18)`(
+        replayed: UInt64, received: UInt64, isStopped: Bool
+    ) {
+        let bench = idleReplica(end: replayed)
+        bench.context.facts?.server?.receivedLSN = LSN(received)
+        var steps: [AgentStep] = []
+        for _ in 0..<40 {
+            let next = bench.evaluate()
+            steps += next
+            if let action = bench.action(in: next) {
+                bench.begin(action)
+                bench.finish(action, .done)
+            }
+        }
+        #expect(steps.contains(where: isStop) == isStopped)
+    }
+
+    @Test(arguments: [(UInt64(9000), UInt32(2), true), (17 << 20, 2, false), (9000, 3, false)])
+    func `the primary advances its WAL to where such a replica wants to stream from (AG18)`(
+        end: UInt64, replicaTimeline: UInt32, advances: Bool
+    ) {
+        let bench = AgentBench("b")
+        bench.bServesTimeline3(fork: 8000)
+        bench.context.guardStatus = status("b", .primary, token: 2)
+        bench.context.facts = facts("b", server(inRecovery: false, timeline: 3, lsn: end))
+        var waiting = report("c", .primary, lsn: 8000, timeline: 2, token: 1)
+        waiting.facts = facts("c", server(inRecovery: true, timeline: replicaTimeline, lsn: 8000))
+        waiting.facts?.server?.receivedLSN = LSN(16 << 20)
+        bench.context.leaderReport = ClusterReport(
+            term: 1, sequence: 1, items: [.init(report: waiting, ageMilliseconds: 0)], orders: [:], peers: [], votersReachable: 3,
+            splitBrain: false)
+        for _ in 0..<10 {
+            bench.turn()
+            bench.context.facts?.server?.synchronousStandbyNames = bench.appliedSynchronousNames
+        }
+        #expect(bench.jobs.contains(.leaveGap) == advances)
+    }
+
     @Test func `a rewind waits for the new primary's checkpoint (AG19, D44)`() {
         let bench = AgentBench("a")
         bench.bServesTimeline3(fork: 800)

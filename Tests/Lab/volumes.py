@@ -1,5 +1,6 @@
 """A machine whose writes can be stalled, as they are while its volume is frozen for a snapshot."""
 
+import os
 from contextlib import contextmanager
 
 from .commands import run
@@ -20,6 +21,16 @@ class MachineWithVolume(Machine):
             directory.mkdir(exist_ok=True)
             run("cp", "--archive", directory, self.volume / part)
             run("mount", "--bind", self.volume / part, directory)
+
+    @contextmanager
+    def volume_full(self):
+        """Leaves less room than a WAL segment needs."""
+        filler, space = self.volume / "filler", os.statvfs(self.volume)
+        run("fallocate", "--length", str(space.f_bavail * space.f_frsize - (4 << 20)), filler)
+        try:
+            yield
+        finally:
+            filler.unlink()
 
     @contextmanager
     def volume_frozen(self):

@@ -205,6 +205,23 @@ def test_suspension_times_out(lab):
     cut_off_primary(lab, nodes, until_killed=True)
 
 
+def test_former_primary_follows_an_idle_one_after_a_full_disk(lab):
+    """Its WAL ends inside a record, at the end of a segment."""
+    machines_with_volumes(lab)
+    old, *others = nodes = lab.cluster(3)
+    lab.write()
+    with old.volume_full(), closing(superuser_session(old)) as session:
+        try:
+            for _ in range(16):
+                session.query("SELECT pg_logical_emit_message(true, 'wal', repeat('x', 7000000))", 60)
+            raise Failure("the primary's WAL did not fill the volume")
+        except (OSError, SQLError) as error:
+            lab.log(f"the primary has ended: {error!r}")
+        wait("a commit on another node", 60, lambda: [node for node in others if node in lab.writable() and lab.ledger.write(node, 1)])
+    lab.wait_healthy(nodes)
+    lab.check_rows()
+
+
 @short
 def test_one_round_of_each_resource(lab):
     nodes = cluster_with_clients(lab)

@@ -185,6 +185,7 @@ extension NodeAgent {
 
     private mutating func background(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> [AgentStep] {
         guard memory.backgroundJob == nil, memory.retryAt == nil else { return [] }
+        if isBehindRequestedWAL(server, c) { return [.act(.leaveGap)] }
         if let confirmed = memory.slots.takeConfirmed() { return [.act(.advanceSlots(confirmed))] }
         if let step = slots(c) ?? moveSlots(primary, server, c) ?? keepPermanentSlots(server, c) { return [step] }
         if memory.checkpointedFor != primary.token {
@@ -193,6 +194,15 @@ extension NodeAgent {
             return [.act(.checkpoint)]
         }
         return c.facts?.unfinishedJob != nil ? [.act(.finishRejoin)] : []
+    }
+
+    /// AG18: an idle primary would never reach the position from which such a replica wants to stream.
+    private func isBehindRequestedWAL(_ server: ServerFacts, _ c: AgentContext) -> Bool {
+        guard let end = server.flushLSN else { return false }
+        return c.state.dataNodes.contains { node in
+            guard let replica = c.report(of: node.name)?.facts?.server, replica.timeline != server.timeline else { return false }
+            return c.lineage?.continuationAwaited(by: replica).map { $0 > end } ?? false
+        }
     }
 
     /// AG20: a physical slot for every other data node. A replica tagged `nostream` neither gets nor keeps any.

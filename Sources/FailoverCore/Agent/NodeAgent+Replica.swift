@@ -136,7 +136,7 @@ extension NodeAgent {
         guard let since = memory.notStreamingSince, c.now.since(since) >= .seconds(2), c.state.paused == nil else {
             return false
         }
-        guard server.timeline != primary.timeline else { return false }
+        guard server.timeline != primary.timeline, c.lineage?.continuationAwaited(by: server) == nil else { return false }
         if server.applyDelay != nil, memory.delayed.hasPendingWAL(now: c.now) { return false }
         if case .diverged = c.lineage?.verdict(on: server.end, newestEnd: nil) { return true }
         return false

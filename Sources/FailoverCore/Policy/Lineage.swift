@@ -2,6 +2,8 @@ import ClusterModel
 
 /// The chain of timelines that led to one timeline (AG18): from it back through `parent`.
 package struct Lineage: Sendable, Hashable {
+    private static let smallestSegmentBytes: UInt64 = 1 << 20
+
     /// Oldest first; every link but the last carries the point where the chain left it.
     package private(set) var links: [Link]
 
@@ -42,6 +44,18 @@ package struct Lineage: Sendable, Hashable {
         if contains(answer.position.timeline) { return newestPoint(of: answer.position) }
         guard let left = answer.history.last(where: { contains($0.timeline) }) else { return nil }
         return newestPoint(of: WALPosition(timeline: left.timeline, lsn: left.switchPoint))
+    }
+
+    /// AG18: where a replica asks to stream from while it waits for the rest of a record that the fork cut off; nil for any other server.
+    ///
+    /// It has replayed up to the fork, and PostgreSQL shows the start of the requested segment as received. The request is refused until
+    /// the newest timeline has reached that position; then the replica finds no continuation there and goes back to the fork.
+    package func continuationAwaited(by server: ServerFacts) -> LSN? {
+        guard server.isInRecovery, let parent = links.dropLast().last, server.timeline == parent.timeline, let fork = parent.leftAt,
+            server.replayedLSN == fork, let requested = server.receivedLSN, requested > fork,
+            requested.rawValue.isMultiple(of: Lineage.smallestSegmentBytes)
+        else { return nil }
+        return requested
     }
 
     package enum Verdict: Sendable, Hashable {

@@ -28,8 +28,6 @@ struct ProgramResult: Sendable {
 struct ProgramRunner: Sendable {
     /// Limit: lines kept of one program; older ones are dropped.
     static let keptLines = 400
-    /// Limit: `pgbackrest info` prints all backups as one line. A longer one is cut: `pg_waldump` prints a logical message in full.
-    private static let longestLine: Int = 16 << 20
     /// No password, and no look into the home directory. A missing file is silent; any other kind makes libpq print.
     static let noPassfile = "/nonexistent/passfile"
     private let directory: @Sendable () -> String
@@ -42,6 +40,8 @@ struct ProgramRunner: Sendable {
     var mayGoOn: (@Sendable () -> Bool)?
     /// The program is killed, and `timeout` is thrown, once it has made no progress for this long.
     var stallTimeout: Duration?
+    /// Limit: a longer line is cut. `pgbackrest info` prints all backups as one line.
+    var maximumLineBytes: Int = 16 << 20
 
     init(binDirectory: String, environment: [String: String] = [:], workingDirectory: String = "/") {
         directory = { binDirectory }
@@ -109,8 +109,8 @@ struct ProgramRunner: Sendable {
             }
             // An error of either ends the program, and with it the other one.
             let end: @Sendable () throws -> Void = { try execution.send(signal: .kill, toProcessGroup: true) }
-            async let errors = ProgramRunner.lines(of: execution.standardError, onLine, end)
-            let output = try await ProgramRunner.lines(of: execution.standardOutput, onLine, end)
+            async let errors = lines(of: execution.standardError, onLine, end)
+            let output = try await lines(of: execution.standardOutput, onLine, end)
             let said = try await errors
             return Printed(output: output, errors: said)
         }
@@ -127,17 +127,17 @@ struct ProgramRunner: Sendable {
         var errors: [String]
     }
 
-    private static func lines(
+    private func lines(
         of stream: SubprocessOutputSequence, _ onLine: (@Sendable (String) throws(BastionError) -> Void)?,
         _ end: @Sendable () throws -> Void
     ) async throws -> [String] {
         var kept: [String] = []
-        var splitter = LineSplitter(maximumLineBytes: longestLine)
+        var splitter = LineSplitter(maximumLineBytes: maximumLineBytes)
         func take(_ line: String) throws(BastionError) {
             try onLine?(line)
             let text = line.trimmedLine
             if !text.isEmpty { kept.append(text) }
-            if kept.count > keptLines { kept.removeFirst(keptLines / 2) }
+            if kept.count > Self.keptLines { kept.removeFirst(Self.keptLines / 2) }
         }
         do {
             for try await buffer in stream {

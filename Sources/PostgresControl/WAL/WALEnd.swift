@@ -91,6 +91,8 @@ struct WALEnd: Sendable {
         // It reads all WAL since the last checkpoint, which can be hundreds of gigabytes.
         var runner: ProgramRunner = programs
         runner.stallTimeout = .seconds(120)
+        // It prints a logical message in full, and only the start of a line is needed.
+        runner.maximumLineBytes = 8192
         return try await runner.run("pg_waldump", bounds + arguments + names)
     }
 }

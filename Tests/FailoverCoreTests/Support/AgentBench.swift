@@ -72,6 +72,17 @@ final class AgentBench {
             splitBrain: false)
     }
 
+    /// What the server would show after the jobs so far.
+    var appliedSynchronousNames: String {
+        let names: [String] = jobs.compactMap {
+            switch $0 {
+            case .applySettings(let settings), .proveSynchronousWait(let settings): settings.synchronousStandbyNames
+            default: nil
+            }
+        }
+        return names.last ?? ""
+    }
+
     func wait(_ milliseconds: Int64) { context.now = context.now.advanced(by: .milliseconds(milliseconds)) }
 
     @discardableResult
