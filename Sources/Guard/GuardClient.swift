@@ -126,9 +126,9 @@ package final class GuardClient: Sendable {
     }
 
     /// GU5: asks the guard to exit, which stops its server if it has one. `onDisconnect` follows.
-    package func terminate() {
-        if guardPidfd >= 0 { _ = pgb_pidfd_signal(guardPidfd, SIGTERM) }
-    }
+    ///
+    /// - Returns: Whether the signal was sent.
+    package func terminate() -> Bool { guardPidfd >= 0 && pgb_pidfd_signal(guardPidfd, SIGTERM) == 0 }
 
     /// What the daemon does with a guard that does not answer: kill it and end its server as GU1 does.
     ///

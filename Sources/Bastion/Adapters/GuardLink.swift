@@ -133,11 +133,10 @@ package final class GuardLink: @unchecked Sendable {
     /// - Returns: Whether it was asked to; the agent then repeats its start.
     private func replaceOutdatedGuard() -> Bool {
         guard isGuardOutdated, !isReplacing, let client, let status, status.state == .empty || status.state == .fenced,
-            status.allProcessesGone, status.lastExit?.cause == .ordered
+            status.allProcessesGone, status.lastExit?.cause == .ordered, client.terminate()
         else { return false }
         onEvent(NodeEvent(.info, "guard.replaced", "replacing the guard of an earlier version while PostgreSQL is stopped"))
         isReplacing = true
-        client.terminate()
         return true
     }
 

@@ -7,8 +7,9 @@ extension GuardCore {
 
     /// LE13: suspends the server, or fences where a later lease could not bring it back.
     mutating func suspendOrFence(reason: String, _ out: inout Output) {
-        guard let timeout = suspensionTimeout, obstacleToSuspension(out.now) == nil else {
-            return fence(token: status.token, reason: reason, &out)
+        guard let timeout = suspensionTimeout else { return fence(token: status.token, reason: reason, &out) }
+        if let obstacle = obstacleToSuspension(out.now) {
+            return fence(token: status.token, reason: "\(reason), and \(obstacle)", &out)
         }
         suspension = SuspensionPlan(now: out.now, timeout: timeout, confirmationTimeout: killDelay)
         // The postmaster first, so that it forks nothing meanwhile.

@@ -91,7 +91,10 @@ extension Session {
 
     private func checkLease() {
         guard phase == .relaying, let target, let since = leaseAwaitedSince else { return }
-        if case .goes = board.verdict(target).fate { return judgeRelay() }
+        if case .goes = board.verdict(target).fate {
+            leaseAwaitedSince = nil
+            return judgeRelay()
+        }
         if host.surroundings.deadline() {
             leaseAwaitedSince = nil
             return beginRelay()
