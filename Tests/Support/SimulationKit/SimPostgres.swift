@@ -253,7 +253,12 @@ package final class SimPostgres {
     /// LE13. - Returns: how many processes could still run. A server that cannot be killed ignores SIGSTOP too.
     func suspendProcesses() -> Int {
         guard let server, !server.isSuspended else { return 0 }
-        guard unkillableFor == 0 else { return 1 }
+        guard unkillableFor == 0 else {
+            server.failedSuspensions += 1
+            // So many passes take longer than the stop budget. Time would also count while the guard itself is paused.
+            if server.failedSuspensions > 50 { sim.violate("LE15", "\(machine.name) could not be suspended, and is not killed") }
+            return 1
+        }
         sim.tell("\(machine.name) postgres is suspended")
         server.isSuspended = true
         server.process.freeze()
@@ -262,6 +267,7 @@ package final class SimPostgres {
     }
 
     func resumeProcesses() {
+        server?.failedSuspensions = 0
         guard let server, server.isSuspended else { return }
         sim.tell("\(machine.name) postgres is resumed")
         server.isSuspended = false

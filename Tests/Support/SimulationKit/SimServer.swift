@@ -37,6 +37,8 @@ final class SimServer {
     var isHung = false
     /// Its guard has sent it SIGSTOP (LE13).
     var isSuspended = false
+    /// How many of the guard's passes in a row could not stop it.
+    var failedSuspensions = 0
     /// Under which it was promoted or started in place.
     var token: FencingToken?
 
