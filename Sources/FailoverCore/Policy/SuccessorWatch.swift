@@ -12,8 +12,15 @@ struct SuccessorWatch: Sendable {
     private var silentAt: [NodeName: ClockStamp] = [:]
     /// When each node was last seen silent, or with a server or disk that did not work.
     private var unwellAt: [NodeName: ClockStamp] = [:]
+    private var observedAt: ClockStamp?
 
     mutating func observe(_ context: PolicyContext) {
+        // The policy does not run while its command waits for a stalled disk. What it saw before may have lasted until just now.
+        if let observedAt, context.now.since(observedAt) >= Self.recoveryTime {
+            silentAt = silentAt.mapValues { $0 == observedAt ? context.now : $0 }
+            unwellAt = unwellAt.mapValues { $0 == observedAt ? context.now : $0 }
+        }
+        observedAt = context.now
         for node in context.state.dataNodes {
             guard let report = context.fresh(node.name) else {
                 (silentAt[node.name], unwellAt[node.name]) = (context.now, context.now)
