@@ -222,8 +222,11 @@ extension BastionNode {
         _ command: ClusterCommand, rules: [String] = [], evidence: DecisionEvidence? = nil, actor: String = DecisionRecord.policy,
         requestID: RequestID? = nil, trace: RequestID? = nil, reason: String? = nil, reply: PendingProposal.Reply? = nil
     ) -> LogIndex? {
+        let raisesLevel = command.establishedLevel > state.featureLevel
         // RA20: an older member would halt on the entry.
-        if let refusal = UpgradeReadiness.refusal(requiring: command.requiredLevel, committed: state.featureLevel) {
+        if let refusal = UpgradeReadiness.refusal(requiring: command.requiredLevel, committed: state.featureLevel)
+            ?? (raisesLevel ? membershipChanges.refusalOfLevelRaise : nil)
+        {
             if let reply { refuse(reply.id, refusal) }
             return nil
         }
@@ -237,6 +240,7 @@ extension BastionNode {
             switch raft.propose(try StateCodec.encode(entry)) {
             case .success(let receipt):
                 proposals.startTimer(for: receipt.index, now: now)
+                if raisesLevel { membershipChanges.recordLevelRaise(at: receipt.index) }
                 if let reply { proposals.register(reply, at: receipt.index, term: receipt.term) }
                 return receipt.index
             case .failure(let refusal):

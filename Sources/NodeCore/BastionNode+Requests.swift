@@ -122,6 +122,7 @@ extension BastionNode {
             // Nothing is decided between the two entries.
             if raft.lastIndex > raft.appliedIndex { proposals.blockPolicy(until: raft.lastIndex) }
         case .addPeer(let record, let old):
+            if let refusal = membershipChanges.refusalOfAdd(appliedIndex: raft.appliedIndex) { return refuse(id, refusal) }
             membershipChanges.enqueue(PendingAdd(id: id, record: record, trace: m.requestID, actor: m.actor, replaces: old, since: now))
             progressAdds()
         case .promotePeer(let node): promote(node.name, server: ServerID(rawValue: node.memberID.rawValue), id: id, metadata: m)

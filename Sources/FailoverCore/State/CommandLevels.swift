@@ -15,6 +15,14 @@ extension FeatureLevel {
 }
 
 extension ClusterCommand {
+    /// The feature level that an existing cluster has at least once this command is applied.
+    package var establishedLevel: UInt32 {
+        switch self {
+        case .raiseFeatures(let level), .requirePrograms(let level), .finalizeUpgrade(let level): level
+        default: FeatureLevel.first
+        }
+    }
+
     /// The feature level that must be committed before this command is proposed. There is no default, so a new case must name its level.
     package var requiredLevel: UInt32 {
         switch self {

@@ -23,6 +23,8 @@ struct MembershipChangeQueue: Sendable {
 
     private var adds: [PendingAdd] = []
     private var removals: [PendingRemoval] = []
+    /// The latest entry of this leader that raises the feature level.
+    private var levelRaise: LogIndex?
 
     var hasPendingAdds: Bool { !adds.isEmpty }
     var isEmpty: Bool { adds.isEmpty && removals.isEmpty }
@@ -33,11 +35,24 @@ struct MembershipChangeQueue: Sendable {
     mutating func recordAddProposal(at index: LogIndex?) { adds[0].proposed = index }
     mutating func recordRemovalProposal(at index: LogIndex?) { removals[0].proposed = index }
 
+    mutating func recordLevelRaise(at index: LogIndex) { levelRaise = index }
+
+    /// RA20: a peer is admitted by the applied feature level, so an addition and a higher level exclude each other.
+    var refusalOfLevelRaise: BastionError? {
+        adds.first.map { BastionError(.unavailable, "node \"\($0.record.name)\" is being added", hint: "retry when that has finished") }
+    }
+
+    func refusalOfAdd(appliedIndex: LogIndex) -> BastionError? {
+        guard let levelRaise, levelRaise > appliedIndex else { return nil }
+        return BastionError(.unavailable, "the feature level is being raised", hint: "retry in a second")
+    }
+
     /// - Returns: The IDs of the unanswered requests, additions first.
     mutating func removeAll() -> [UInt64] {
         let requests: [UInt64] = adds.map(\.id) + removals.map(\.id)
         adds = []
         removals = []
+        levelRaise = nil
         return requests
     }
 
