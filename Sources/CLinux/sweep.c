@@ -24,8 +24,11 @@ static int read_link(pid_t pid, const char *name, char *out, size_t size) {
     return 1;
 }
 
-// State letter and parent from /proc/<pid>/stat. The name in parentheses may contain anything, hence strrchr.
-static int read_stat(pid_t pid, char *state, pid_t *parent) {
+// The kernel's PF_EXITING and PF_SIGNALED.
+enum { ENDING_FLAGS = 0x4 | 0x400 };
+
+// State letter, parent and flags from /proc/<pid>/stat. The name in parentheses may contain anything, hence strrchr.
+static int read_stat(pid_t pid, char *state, pid_t *parent, unsigned *flags) {
     char path[64], text[512];
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -36,7 +39,7 @@ static int read_stat(pid_t pid, char *state, pid_t *parent) {
     text[size] = '\0';
     const char *end = strrchr(text, ')');
     int number;
-    if (end == NULL || sscanf(end + 1, " %c %d", state, &number) != 2) return 0;
+    if (end == NULL || sscanf(end + 1, " %c %d %*d %*d %*d %*d %u", state, &number, flags) != 3) return 0;
     *parent = number;
     return 1;
 }
@@ -50,10 +53,7 @@ static int has_executable(pid_t pid, const pgb_sweep_request *request) {
 }
 
 // A process with SIGSTOP pending runs none of its own code any more, even if it waits for a disk or a processor before it stops.
-static int is_stopped(pid_t pid) {
-    char state;
-    pid_t parent;
-    if (!read_stat(pid, &state, &parent) || state == 'T') return 1;
+static int has_stop_pending(pid_t pid) {
     char path[64], line[256];
     snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
     FILE *file = fopen(path, "re");
@@ -64,11 +64,21 @@ static int is_stopped(pid_t pid) {
     return (pending >> (SIGSTOP - 1)) & 1;
 }
 
+// In this order, because a process that takes the signal between the two readings must count as stopped. One that is exiting takes no
+// signal, and may need long to give its memory back, but it never returns to its own code.
+static int is_stopped(pid_t pid) {
+    char state;
+    pid_t parent;
+    unsigned flags;
+    return has_stop_pending(pid) || !read_stat(pid, &state, &parent, &flags) || state == 'T' || (flags & ENDING_FLAGS) != 0;
+}
+
 static int belongs(pid_t pid, const pgb_sweep_request *request) {
     if (pid == request->postmaster && request->spare_postmaster) return 0;
     char state;
     pid_t parent;
-    if (!read_stat(pid, &state, &parent) || state == 'Z' || state == 'X') return 0;
+    unsigned flags;
+    if (!read_stat(pid, &state, &parent, &flags) || state == 'Z' || state == 'X') return 0;
     if (pid == request->postmaster) return 1;
     if (request->postmaster > 0 && parent == request->postmaster) return 1;
     if (!has_executable(pid, request)) return 0;

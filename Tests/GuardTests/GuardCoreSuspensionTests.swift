@@ -101,6 +101,19 @@ import Testing
         #expect(bench.status.suspension?.isConfirmed == true)
     }
 
+    @Test func `LE15: slow scans that meet processes as they are continued one by one do not kill the server`() {
+        var bench = CoreBench.primary()
+        (bench.backends, bench.running) = (3, 0)
+        bench.feed(.useSuspension(timeout: .seconds(60)))
+        bench.now.raw += 10_000_000_000
+        for continued in [0, 1, 1, 0, 1, 0, 0] {
+            bench.running = continued
+            bench.feed(.tick)
+            bench.now.raw += 80_000_000
+        }
+        #expect(bench.status.state == .primary && bench.status.suspension?.isConfirmed == true)
+    }
+
     @Test func `LE1: after the machine slept the server is suspended, and its lease does not look endless`() throws {
         var bench = CoreBench.primary()
         bench.feed(.useSuspension(timeout: .seconds(60)))

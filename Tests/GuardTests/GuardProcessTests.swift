@@ -52,6 +52,21 @@ import Waiting
         client.close()
     }
 
+    @Test func `LE13: a process that is giving its memory back does not count as running`() throws {
+        let script = "import mmap, os; memory = mmap.mmap(-1, 1 << 30, mmap.MAP_SHARED | mmap.MAP_POPULATE); os._exit(0)"
+        let process = SpawnRequest(
+            program: "/usr/bin/python3", arguments: ["-c", script], environment: [], directory: "/", logFile: "/dev/null"
+        ).withPointer { pgb_spawn($0) }
+        try #require(process > 0)
+        // The link goes when the exit begins.
+        let deadline = ContinuousClock.now + .seconds(60)
+        while access("/proc/\(process)/exe", F_OK) == 0, ContinuousClock.now < deadline { usleep(1000) }
+        #expect(ServerProcesses.sweep(dataDirectory: "/nonexistent", postmaster: process, signal: SIGSTOP) == 0)
+        kill(process, SIGKILL)
+        var status: Int32 = -1
+        #expect(waitpid(process, &status, 0) == process && status == 0)
+    }
+
     @Test
     func `LE11: after the postmaster is killed its orphans are gone before it is reported, and it starts in place`()
         throws

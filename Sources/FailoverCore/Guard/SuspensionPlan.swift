@@ -2,8 +2,9 @@ import ClusterModel
 
 /// LE13 to LE15: the timing of one suspension. Every pass sends SIGSTOP to the server processes that can still run, and counts them.
 struct SuspensionPlan: Sendable, Hashable {
-    /// Limit: one pass stops the processes, and the next may find a child that was being forked.
-    private static let minimumPasses: Int = 3
+    /// Limit: so many passes must find a running process before the server is given up. One pass stops the processes, and the next may
+    /// find a child that was being forked. Whoever paused the guard with its server may also continue them one by one, and so repeat that.
+    private static let minimumFailedPasses: Int = 6
     /// A fork that was under way may still complete during this time, so passes follow closely.
     private static let settlingTime: Duration = .seconds(1)
     /// AS4: bounds how long a process runs after somebody else has sent it SIGCONT.
@@ -17,6 +18,7 @@ struct SuspensionPlan: Sendable, Hashable {
     /// An attempt begins with the suspension, and again when a process is found running after the confirmation.
     private var attemptBeganAt: ClockStamp
     private var attemptPasses: Int = 0
+    private var failedPasses: Int = 0
     private var emptyPasses: Int = 0
 
     /// The caller makes the first pass at once.
@@ -42,11 +44,12 @@ struct SuspensionPlan: Sendable, Hashable {
     ///
     /// - Returns: false if processes keep running, so that the server must be killed.
     mutating func recordPass(running: Int, now: ClockStamp) -> Bool {
-        if running > 0, isConfirmed { (attemptBeganAt, attemptPasses) = (now, 0) }
+        if running > 0, isConfirmed { (attemptBeganAt, attemptPasses, failedPasses) = (now, 0, 0) }
         attemptPasses += 1
+        if running > 0 { failedPasses += 1 }
         emptyPasses = running > 0 ? 0 : emptyPasses + 1
         nextPassAt = now.advanced(by: interval(now: now))
-        return running == 0 || attemptPasses < Self.minimumPasses || now.since(attemptBeganAt) < confirmationTimeout
+        return running == 0 || failedPasses < Self.minimumFailedPasses || now.since(attemptBeganAt) < confirmationTimeout
     }
 
     private func interval(now: ClockStamp) -> Duration {
