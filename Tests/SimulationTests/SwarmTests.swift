@@ -60,6 +60,7 @@ import Testing
             (5450, "SE8: a standby that had missed the change to quorum mode was promoted right after it got the placeholder"),
             (6433, "GU1: a guard froze between SIGQUIT and SIGKILL, and its daemon had stopped watching it"),
             (7147, "CH7: the checker demanded a commit of mode quorum from a failover in mode off, which had recorded its loss"),
+            (7320, "CH6: the checker gave the guard of a machine that woke up no time to kill a server that resists SIGSTOP"),
             (8763, "AG26: the simulated server created a slot at its flushed position, before vacuums that were not flushed yet"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {

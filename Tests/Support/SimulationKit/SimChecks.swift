@@ -107,9 +107,9 @@ package final class WriterChecker {
 
     func ended(_ machine: Int) { if writer == machine { writer = nil } }
 
-    /// After a suspended machine woke up and its guard ran.
+    /// After a suspended machine woke up and its guard ran. A server that resists SIGSTOP is killed a moment later, which LE15 checks.
     func woke(_ sim: Simulation) {
-        let writable = sim.machines.filter { $0.postgres.server?.acceptsWrites == true }
+        let writable = sim.machines.filter { $0.postgres.server.map { $0.acceptsWrites && $0.failedSuspensions == 0 } ?? false }
         if writable.count > 1, !isOff {
             sim.violate("CH6", "writable at once: \(writable.map(\.name.rawValue).joined(separator: ", "))")
         }
