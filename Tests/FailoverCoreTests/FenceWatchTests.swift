@@ -33,6 +33,15 @@ import Testing
         #expect(watch.record(status: fencing, now: stamp(10_140)) == .milliseconds(100))
     }
 
+    @Test(arguments: [(10_000, true), (10_500, false), (20_000, false)] as [(Int64, Bool)])
+    func `LE13: an unconfirmed suspension is watched closely only if it began before the deadline`(began: Int64, isWatched: Bool) {
+        var suspending = status("a", .primary, token: 1)
+        suspending.deadline = stamp(10_500)
+        suspending.suspension = GuardSuspension(since: stamp(began), isConfirmed: false)
+        var watch = watchOfLease()
+        #expect((watch.record(status: suspending, now: stamp(began)) != nil) == isWatched)
+    }
+
     @Test func `GU1: a new daemon watches a fence that is under way`() {
         var watch = FenceWatch()
         #expect(watch.record(status: fencing, now: stamp(0)) == .milliseconds(200))

@@ -49,6 +49,13 @@ package struct FenceWatch: Sendable {
 
     /// A guard kills the remaining processes before it reports the end of the postmaster.
     private static func awaitsKill(_ status: GuardStatus) -> Bool {
-        (status.state == .fencing && status.mayBeWritable && status.postmasterPID != nil) || status.suspension?.isConfirmed == false
+        (status.state == .fencing && status.mayBeWritable && status.postmasterPID != nil) || awaitsTimelySuspension(status)
+    }
+
+    /// A guard that was paused beyond its deadline has none to meet, and competes with everything else that has just woken up. It has
+    /// signalled its server already, and is replaced like any other that leaves several pings unanswered.
+    private static func awaitsTimelySuspension(_ status: GuardStatus) -> Bool {
+        guard let suspension = status.suspension, !suspension.isConfirmed else { return false }
+        return status.deadline.map { suspension.since.raw < $0.raw } ?? true
     }
 }
