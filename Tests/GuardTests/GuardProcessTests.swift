@@ -59,8 +59,7 @@ import Waiting
         ).withPointer { pgb_spawn($0) }
         try #require(process > 0)
         // The link goes when the exit begins.
-        let deadline = ContinuousClock.now + .seconds(60)
-        while access("/proc/\(process)/exe", F_OK) == 0, ContinuousClock.now < deadline { usleep(1000) }
+        #expect(Eventually.holdsBlocking(within: .seconds(60)) { access("/proc/\(process)/exe", F_OK) != 0 })
         #expect(ServerProcesses.sweep(dataDirectory: "/nonexistent", postmaster: process, signal: SIGSTOP) == 0)
         kill(process, SIGKILL)
         var status: Int32 = -1
