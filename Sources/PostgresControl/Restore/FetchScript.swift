@@ -31,6 +31,8 @@ struct FetchScript: Sendable {
             [ $attempt != 3 ] || fail archive-error "$1: exit status $status: $(grep -v INFO: "$work/output" | tail -n 4)"
             sleep 1
         done
+        # PostgreSQL would follow a placeholder as the latest timeline. Those below a real history file are in pg_wal.
+        case $1 in *.history) [ -z "$3" ] || grep -q '^[[:space:]]*[^#[:space:]]' "$2" || { rm -f "$2"; exit 1; } ;; esac
         [ ${#1} = 24 ] && [ -n "$3" ] || exit 0
         size=$(wc -c <"$2")
         [ "$size" = \#(segmentBytes) ] || fail archive-error "$1 has $size bytes instead of \#(segmentBytes)"

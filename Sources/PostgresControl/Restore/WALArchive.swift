@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 /// The WAL archive as one recovery sees it through its `FetchScript`: what was requested, what failed, and what lies beyond a gap.
 struct WALArchive: Sendable {
@@ -12,8 +13,6 @@ struct WALArchive: Sendable {
     private static let segmentProbes: [UInt64] = [1, 2, 3, 4, 8, 16]
     private static let farthestProbe: UInt64 = 128
     private static let probeTime: Duration = .seconds(1)
-    /// An abandoned promotion skips one timeline, and each restore of the cluster state skips 16, twice (D59).
-    private static let timelineProbes: [UInt32] = [1, 2, 3, 17, 18, 33, 34]
 
     init(script: FetchScript, workDirectory: String, dataDirectory: String, environment: [String: String]) throws(BastionError) {
         self.script = script
@@ -54,18 +53,18 @@ struct WALArchive: Sendable {
 
     /// PostgreSQL stops looking for newer timelines at the first missing history file. Placeholders in `pg_wal` bridge such gaps.
     func bridgeTimelineGaps(after timeline: TimelineID) async throws(BastionError) {
-        var newest = timeline.rawValue
-        search: for _ in 0..<10_000 {
-            for number in WALArchive.timelineProbes.map({ newest + $0 }) {
-                guard try await contains(TimelineHistoryFile.name(TimelineID(number))) else { continue }
-                for skipped in (newest + 1)..<number {
-                    let path = dataDirectory + "/pg_wal/" + TimelineHistoryFile.name(TimelineID(skipped))
-                    if !DurableFiles.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
-                }
-                newest = number
-                continue search
+        var search = TimelineSearch(after: timeline)
+        var bridged = timeline
+        while let candidate = search.nextProbe {
+            let text = try await fetch(TimelineHistoryFile.name(candidate)) { path throws(BastionError) in try DurableFiles.read(path) ?? ""
             }
-            return
+            search.record(finding: text.map { TimelineHistoryFile.isReservation($0) ? .placeholder : .history } ?? .nothing)
+            guard search.newest == candidate else { continue }
+            for skipped in (bridged.rawValue + 1)..<candidate.rawValue {
+                let path = dataDirectory + "/pg_wal/" + TimelineHistoryFile.name(TimelineID(skipped))
+                if !DurableFiles.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
+            }
+            bridged = candidate
         }
     }
 
@@ -101,18 +100,24 @@ struct WALArchive: Sendable {
         return (requested, [])
     }
 
-    private func contains(_ name: String) async throws(BastionError) -> Bool {
+    private func contains(_ name: String) async throws(BastionError) -> Bool { try await fetch(name) { _ in true } ?? false }
+
+    /// What `read` makes of a temporary copy; nil if the archive does not have the file.
+    private func fetch<Value: Sendable>(
+        _ name: String, read: (_ path: String) throws(BastionError) -> Value
+    ) async throws(BastionError) -> Value? {
         // The path that PostgreSQL uses, and deletes before each use.
         let copy = "pg_wal/RECOVERYXLOG"
         try DurableFiles.remove(dataDirectory + "/" + copy)
         let timeout = Duration.seconds(600)
         let deadline = Deadline.after(timeout)
         let result = try await shell.run("sh", [workDirectory + "/fetch", name, copy], within: timeout)
+        let value = result.succeeded ? try read(dataDirectory + "/" + copy) : nil
         try DurableFiles.remove(dataDirectory + "/" + copy)
         try checkErrors()
         guard !deadline.isOver else {
             throw BastionError(.timeout, "could not recover the backup: restore_command hangs on \(name)", hint: "check the WAL archive")
         }
-        return result.succeeded
+        return value
     }
 }
