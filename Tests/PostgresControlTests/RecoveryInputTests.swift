@@ -35,6 +35,29 @@ import Testing
         }
     }
 
+    @Test func `recovery sees placeholders only below a real history file`() async throws {
+        let directory = TestDirectory("pgb-timelines")
+        defer { directory.remove() }
+        for name in ["archive", "pg_wal"] { try DurableFiles.makeDirectory(directory.file(name)) }
+        func name(_ number: UInt32) -> String { TimelineHistoryFile.name(TimelineID(number)) }
+        for number: UInt32 in [3, 4, 5, 20] {
+            try DurableFiles.write(TimelineHistoryFile.reservation, to: directory.file("archive/" + name(number)), lasting: false)
+        }
+        try DurableFiles.write("1\t0/1000000\tfirst\n\n2\t0/2000000\tsecond\n", to: directory.file("archive/" + name(19)), lasting: false)
+        let script = FetchScript(
+            restoreCommand: "cp archive/%f %p", segmentBytes: 16 << 20, major: 15, binDirectory: "/", allowsNewTablespaces: true)
+        let archive = try WALArchive(script: script, workDirectory: directory.path, dataDirectory: directory.path, environment: [:])
+
+        try await archive.bridgeTimelineGaps(after: TimelineID(2))
+        #expect(try DurableFiles.list(directory.file("pg_wal"))?.sorted() == (3...18).map(name))
+        let shell = ProgramRunner(binDirectory: "/bin", workingDirectory: directory.path)
+        for (number, isFound): (UInt32, Bool) in [(19, true), (20, false)] {
+            let call = ArchiveCommand.expanded(archive.command, path: "copy", file: name(number))
+            #expect(try await shell.run("sh", ["-c", call + "; echo $?"]).value == (isFound ? "0" : "1"))
+            #expect(DurableFiles.exists(directory.file("copy")) == isFound)
+        }
+    }
+
     @Test func `only the target of the present restore counts`() throws {
         let directory = TestDirectory("pgb-target")
         defer { directory.remove() }
