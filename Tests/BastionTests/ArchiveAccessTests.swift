@@ -81,6 +81,23 @@ import Testing
         #expect(try await run("verify", withKey).exitStatus == 9)
     }
 
+    @Test func `a broken identity file makes verification inconclusive, and nothing is quarantined`() async throws {
+        try node.make(entries: 3, committed: 3)
+        let script = """
+            cd \(node.directory) && age-keygen -o key 2>/dev/null && age-keygen -y key >public &&
+            age -a -R public key | head -n -1 >cut-armor && age -R public key | head -c 60 >cut-header && head -c -10 key >cut-key
+            """
+        try #require(system(script) == 0)
+        _ = try await create(["encrypt_to": .array([.string(node.path("public"))])])
+        let files = TextFiles.entries(node.backups).sorted()
+        // age quotes the name of a missing file.
+        for identity in ["cut-armor", "cut-header", "cut-key", "trailing data"] {
+            let result = try await run("verify", ["all": .bool(true), "quarantine": .bool(true), "identity": .string(node.path(identity))])
+            #expect(result.exitStatus == 2 && result.text.contains("could not decrypt"), "\(identity): \(result.text)")
+            #expect(TextFiles.entries(node.backups).sorted() == files, "\(identity)")
+        }
+    }
+
     @Test func `nothing is stored if a location or a recipient is invalid`() async throws {
         try node.make(entries: 3, committed: 3)
         let inputs: [JSONValue] = [["copy_to": .array(["gs://bucket"])], ["encrypt_to": .array(["age1typo"])], ["all_nodes": .bool(true)]]

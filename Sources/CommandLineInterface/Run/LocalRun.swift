@@ -27,7 +27,9 @@ struct LocalRun: Sendable {
 
     /// Otherwise `--out s3://bucket` would create a local directory named `s3:`.
     private func refuseURLsAsPaths() throws(BastionError) {
-        let takesBackupLocation = ["backup", "restore"].contains(where: command.definition.name.hasPrefix)
+        let definition = command.definition
+        let takesBackupLocation =
+            definition.parameters.contains(BackupOperations.directory) || definition.name == BackupOperations.create.name
         for name in ["out", "to", "temp", "data_dir", "bin_dir"] + (takesBackupLocation ? [] : ["dir"])
         where arguments.list(name).contains(where: BackupLocation.isURL) {
             throw BastionError(.usage, "--\(name.replacing("_", with: "-")) takes a path on this machine, not a URL")

@@ -5,6 +5,11 @@ import Glibc
 /// Encrypts and decrypts archives with the `age` program.
 enum AgeEncryption {
     private static let age: ExternalTool = ExternalTool(program: "age")
+    /// How age's errors about the file to decrypt begin. Its errors about an identity file can end with the same words.
+    private static let damageErrors: [String] = [
+        "failed to read header", "bad header MAC", "failed to read nonce", "failed to decrypt and authenticate payload chunk",
+        "unexpected EOF", "trailing data",
+    ]
 
     static func isEncrypted(_ file: ArchiveFile) throws(BastionError) -> Bool {
         let start = try file.bytes(at: 0, count: 32)
@@ -27,7 +32,7 @@ enum AgeEncryption {
         return try ArchiveFile(path: target)
     }
 
-    /// - Throws: `.preconditionFailed` without a matching identity; `.integrity` if the file is damaged.
+    /// - Throws: `.preconditionFailed` without a readable, matching identity; `.integrity` if the file is damaged.
     static func decrypt(_ file: ArchiveFile, identityFile: String?) async throws(BastionError) -> ArchiveFile {
         let hint = "name the file with the private key: --identity FILE, or backup.identity_file"
         guard let identityFile else { throw BastionError(.preconditionFailed, "the backup is encrypted", hint: hint) }
@@ -40,8 +45,7 @@ enum AgeEncryption {
         guard outcome.exitStatus != 0 else { return try ArchiveFile(path: target) }
         // age has one exit status for every failure. Anything unrecognized is not called damage, which could quarantine a good archive.
         let reason = outcome.errorLines.first ?? ""
-        let damage = ["payload chunk", "header MAC", "read header", "read nonce", "unexpected EOF", "trailing data"]
-        guard damage.contains(where: { reason.contains($0) }) else {
+        guard damageErrors.contains(where: { reason.hasPrefix("age: error: " + $0) }) else {
             throw BastionError(.preconditionFailed, "could not decrypt the backup with \"\(identityFile)\"", detail: reason, hint: hint)
         }
         throw BastionError(.integrity, "the encrypted backup is damaged", detail: reason)
