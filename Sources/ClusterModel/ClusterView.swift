@@ -147,6 +147,7 @@ package struct NodeView: Sendable, Codable, Hashable {
     package var assessment: NodeAssessment?
     /// nil: the node has not reported it recently.
     package var readiness: Readiness?
+    package var archive: ArchiveFacts?
     package var lagBytes: UInt64?
     package var lagSeconds: Double?
     package var timeline: TimelineID?

@@ -189,6 +189,8 @@ package struct BackupFacts: Sendable, Codable, Hashable {
     /// `backup.max_age`, `backup.drill_max_age`; nil from a member of an older release.
     package var maxAgeSeconds: Double?
     package var drillMaxAgeSeconds: Double?
+    /// `backup.data_max_age`
+    package var dataMaxAgeSeconds: Double?
     /// `backup.retention.min_redundancy`
     package var minRedundancy: Int?
     package init() {}

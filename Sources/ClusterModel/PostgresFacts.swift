@@ -41,6 +41,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var hasBootstrapMethod: Bool?
     /// nil: not checked yet, or the node's version does not check.
     package var readiness: Readiness?
+    /// nil: the server has not answered recently, or the node's version does not ask.
+    package var archive: ArchiveFacts?
     /// nil: there are no rules yet, or the node's version does not report them.
     package var access: AccessFacts?
     /// nil: there is no data directory, or the node's version does not report it.

@@ -3,7 +3,7 @@ package enum MetricCatalogue {
     package static let prefix = "pgbastion_"
 
     package static let all: [MetricDefinition] =
-        raft + replication + changes + rewind + api + proxy + pool + node + backup
+        raft + replication + changes + rewind + api + proxy + pool + node + backup + dataProtection
 
     private static let ports = ["primary", "replica"]
     private static let fast = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
@@ -147,5 +147,15 @@ package enum MetricCatalogue {
         .init("backup_copies_failed", .gauge, "Copies of the last backup that failed.", labels: ["series"]),
         .init(
             "backup_drill_last_success_timestamp_seconds", .gauge, "End of the last good drill.", labels: ["series"]),
+    ]
+
+    static let dataProtection: [MetricDefinition] = [
+        .init("wal_archive_failing", .gauge, "1 while the local archiver fails, or has archived none of the waiting files for a minute."),
+        .init("wal_archive_waiting_files", .gauge, "WAL files that wait for the local archiver."),
+        .init("wal_archive_waiting_seconds", .gauge, "Time for which the oldest of these files has waited."),
+        .init("wal_archive_last_success_timestamp_seconds", .gauge, "When the local archiver last archived a file; 0 if unknown."),
+        .init("data_backup_last_success_timestamp_seconds", .gauge, "End of the cluster's newest pgBackRest backup; 0 if none is known."),
+        .init("data_backup_missing", .gauge, "1 while pgBackRest has no backup of the cluster, or none is known and WAL is not archived."),
+        .init("data_backup_check_failed", .gauge, "1 while this node cannot read a pgBackRest repository."),
     ]
 }

@@ -13,6 +13,7 @@ enum DiagnosisFixture {
         view.directives = []
         for index in view.nodes.indices { view.nodes[index].version = "1.0.0" }
         for index in view.nodes.indices { view.nodes[index].readiness = Readiness(settings: [:]) }
+        for index in view.nodes.indices { view.nodes[index].archive = archive(backupHoursAgo: 3) }
         view.version = "1.0.0"
         view.featureLevel = FeatureLevel.first
         view.backups = [backup(.backup, hoursAgo: 2), backup(.drill, hoursAgo: 1)]
@@ -25,6 +26,14 @@ enum DiagnosisFixture {
         record.isVerified = true
         record.goodCount = 7
         return record
+    }
+
+    static func archive(backupHoursAgo hours: Int64) -> ArchiveFacts {
+        let now = Int64(Timestamp.seconds(ExampleCluster.healthy.capturedAt) ?? 0)
+        var facts = ArchiveFacts(isEnabled: true)
+        facts.usesPgBackRest = true
+        facts.dataBackup = DataBackupFacts(newest: .init(label: "20260217-010000F", finishedAt: now - hours * 3_600))
+        return facts
     }
 
     static func healthy(_ name: NodeName = node1) -> NodeDiagnosis { ExampleDiagnosis.healthy(name) }
@@ -167,6 +176,11 @@ extension BrokenFact {
         .view("backup.fresh") { $0.backups[0] = DiagnosisFixture.backup(.backup, hoursAgo: 27) },
         .view("backup.verified") { $0.backups[0].isVerified = false },
         .view("backup.drilled") { $0.backups.removeLast() },
+        .view("backup.data_archived") { $0.nodes[0].archive?.isEnabled = false },
+        .view("backup.data_fresh") { view in
+            for index in view.nodes.indices { view.nodes[index].archive = DiagnosisFixture.archive(backupHoursAgo: 8 * 24 + 1) }
+        },
+        .view("backup.data_readable") { $0.nodes[1].archive?.dataBackup = DataBackupFacts(error: "[HostConnectError]") },
         .view("backup.retention") { $0.backups[0].goodCount = 1 },
         .facts("security.auth_token") { $0.configuration.hasToken = false },
         .facts("security.token_file_mode") { $0.configuration.tokenFileMode = 0o644 },

@@ -1105,3 +1105,140 @@ tests:
         alertname: PGBastionBackupDrillOverdue
         exp_alerts: []
 
+  - name: "PGBastionArchiveFailing 1: fires"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_wal_archive_failing{cluster="main",instance="n1"}'
+        values: '1x7'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: PGBastionArchiveFailing
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              instance: n1
+              severity: critical
+            exp_annotations:
+              summary: "WAL archiving fails or hangs on n1"
+              description: "New commits are in no backup, and WAL fills the disk. See `pgbastion status` and PostgreSQL's log."
+
+  - name: "PGBastionArchiveFailing 2: quiet"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_wal_archive_failing{cluster="main",instance="n1"}'
+        values: '1 1 1 0 0 1 1'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: PGBastionArchiveFailing
+        exp_alerts: []
+
+  - name: "PGBastionArchiveBehind 1: fires"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_wal_archive_waiting_seconds{cluster="main",instance="n1"}'
+        values: '901+10x7'
+      - series: 'pgbastion_wal_archive_failing{cluster="main",instance="n1"}'
+        values: '0x7'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: PGBastionArchiveBehind
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              instance: n1
+              severity: warning
+            exp_annotations:
+              summary: "WAL archiving on n1 is more than 15 minutes behind"
+              description: "The archive is slower than the server writes WAL. Check its throughput and the free disk space."
+
+  - name: "PGBastionArchiveBehind 2: quiet"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_wal_archive_waiting_seconds{cluster="main",instance="n1"}'
+        values: '901+60x7'
+      - series: 'pgbastion_wal_archive_failing{cluster="main",instance="n1"}'
+        values: '1x7'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: PGBastionArchiveBehind
+        exp_alerts: []
+
+  - name: "PGBastionDataBackupStale 1: fires"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_data_backup_last_success_timestamp_seconds{cluster="main",instance="n1"}'
+        values: '-691200x3'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PGBastionDataBackupStale
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              severity: warning
+            exp_annotations:
+              summary: "The last data backup of cluster main is older than 8 days"
+              description: "Run `pgbastion backup --data`, and check its schedule."
+
+  - name: "PGBastionDataBackupStale 2: quiet"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_data_backup_last_success_timestamp_seconds{cluster="main",instance="n1"}'
+        values: '-691000x3'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PGBastionDataBackupStale
+        exp_alerts: []
+
+  - name: "PGBastionDataBackupMissing 1: fires"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_data_backup_missing{cluster="main",instance="n1"}'
+        values: '1x1630'
+    alert_rule_test:
+      - eval_time: 27h
+        alertname: PGBastionDataBackupMissing
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              severity: warning
+            exp_annotations:
+              summary: "Cluster main has no known backup of its table data"
+              description: "State backups contain no table data. `pgbastion doctor backup` says what is missing."
+
+  - name: "PGBastionDataBackupMissing 2: quiet"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_data_backup_missing{cluster="main",instance="n1"}'
+        values: '1x60 0x1570'
+    alert_rule_test:
+      - eval_time: 27h
+        alertname: PGBastionDataBackupMissing
+        exp_alerts: []
+
+  - name: "PGBastionDataBackupUnreadable 1: fires"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_data_backup_check_failed{cluster="main",instance="n1"}'
+        values: '1x32'
+    alert_rule_test:
+      - eval_time: 31m
+        alertname: PGBastionDataBackupUnreadable
+        exp_alerts:
+          - exp_labels:
+              cluster: main
+              instance: n1
+              severity: warning
+            exp_annotations:
+              summary: "n1 cannot read the pgBackRest repository"
+              description: "`pgbastion doctor backup` quotes pgBackRest's error."
+
+  - name: "PGBastionDataBackupUnreadable 2: quiet"
+    interval: 1m
+    input_series:
+      - series: 'pgbastion_data_backup_check_failed{cluster="main",instance="n1"}'
+        values: '1x5 0x27'
+    alert_rule_test:
+      - eval_time: 31m
+        alertname: PGBastionDataBackupUnreadable
+        exp_alerts: []
+

@@ -350,3 +350,50 @@ groups:
         annotations:
           summary: "No backup of cluster {{ $labels.cluster }} has passed a restore drill in 100 days"
           description: "Run `pgbastion backup drill`."
+
+  - name: pgbastion-data
+    rules:
+      - alert: PGBastionArchiveFailing
+        expr: pgbastion_wal_archive_failing == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "WAL archiving fails or hangs on {{ $labels.instance }}"
+          description: "New commits are in no backup, and WAL fills the disk. See `pgbastion status` and PostgreSQL's log."
+
+      - alert: PGBastionArchiveBehind
+        expr: pgbastion_wal_archive_waiting_seconds > 900 and pgbastion_wal_archive_failing == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "WAL archiving on {{ $labels.instance }} is more than 15 minutes behind"
+          description: "The archive is slower than the server writes WAL. Check its throughput and the free disk space."
+
+      - alert: PGBastionDataBackupStale
+        expr: time() - max by (cluster) (pgbastion_data_backup_last_success_timestamp_seconds != 0) > 691200
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last data backup of cluster {{ $labels.cluster }} is older than 8 days"
+          description: "Run `pgbastion backup --data`, and check its schedule."
+
+      - alert: PGBastionDataBackupMissing
+        expr: max by (cluster) (pgbastion_data_backup_missing) == 1
+        for: 26h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no known backup of its table data"
+          description: "State backups contain no table data. `pgbastion doctor backup` says what is missing."
+
+      - alert: PGBastionDataBackupUnreadable
+        expr: pgbastion_data_backup_check_failed == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the pgBackRest repository"
+          description: "`pgbastion doctor backup` quotes pgBackRest's error."

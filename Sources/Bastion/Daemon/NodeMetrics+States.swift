@@ -14,6 +14,7 @@ extension NodeMetrics {
         setReplicas(view)
         setBackends(view, proxy)
         setBackups(BackupStanding(view))
+        setDataProtection(view)
         for certificate in certificates {
             registry.gauge("tls_not_after_timestamp_seconds", certificate.name)
                 .set(CertificateDates.notAfter(certificate.path) ?? 0)
@@ -73,6 +74,19 @@ extension NodeMetrics {
         set("backup_count", standing.successes) { Double($0.goodCount) }
         set("backup_copies_failed", standing.attempts) { Double($0.copiesFailed) }
         set("backup_drill_last_success_timestamp_seconds", standing.drills) { Double($0.at / 1_000) }
+    }
+
+    private func setDataProtection(_ view: ClusterView) {
+        let mine = view.node(named: view.node)?.archive
+        registry.gauge("wal_archive_failing").set(mine?.isFailing ?? false)
+        registry.gauge("wal_archive_waiting_files").set(Double(mine?.waitingFiles ?? 0))
+        registry.gauge("wal_archive_waiting_seconds").set(Double(mine?.waitingSeconds ?? 0))
+        registry.gauge("wal_archive_last_success_timestamp_seconds").set(Double(mine?.lastArchivedAt ?? 0))
+        registry.gauge("data_backup_check_failed").set(mine?.dataBackup?.error != nil)
+        let cluster = DataProtection(view)
+        registry.gauge("data_backup_missing").set(cluster?.backupState == .missing)
+        let finishedAt = cluster?.backupFinishedAt.flatMap { Timestamp.seconds($0) }
+        registry.gauge("data_backup_last_success_timestamp_seconds").set(finishedAt ?? 0)
     }
 
     /// By the primary's node for every registered replica, present or not; by each replica for itself.

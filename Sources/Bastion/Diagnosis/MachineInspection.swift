@@ -124,6 +124,7 @@ struct MachineInspection {
         facts.isWritable = access(facts.directory, W_OK | X_OK) == 0
         facts.maxAgeSeconds = configuration.backup.maxAge.inSeconds
         facts.drillMaxAgeSeconds = configuration.backup.drillMaxAge.inSeconds
+        facts.dataMaxAgeSeconds = configuration.backup.dataMaxAge.inSeconds
         facts.minRedundancy = configuration.backup.retention.minimumRedundancy
         return facts
     }

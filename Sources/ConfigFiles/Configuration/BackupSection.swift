@@ -7,6 +7,7 @@ extension NodeConfiguration {
         package var retention = Retention()
         package var maxAge = Duration.seconds(26 * 3600)
         package var drillMaxAge = Duration.seconds(100 * 86400)
+        package var dataMaxAge: Duration = .seconds(8 * 86400)
         package var requiresMount = false
         package var copyTo: [String] = []
         package var rcloneConfiguration: String?
@@ -73,6 +74,7 @@ extension ConfigurationKey {
             "minimum number of valid backups to keep", .reload),
         Self("backup.max_age", \.backup.maxAge, .duration(times), "warn if the newest backup is older", [.reload, .cluster]),
         Self("backup.drill_max_age", \.backup.drillMaxAge, .duration(times), "the same for restore drills", .reload),
+        Self("backup.data_max_age", \.backup.dataMaxAge, .duration(times), "the same for pgBackRest's data backups", .reload),
         Self("backup.require_mount", \.backup.requiresMount, .flag, "refuse a directory on the root file system", .reload),
         Self(
             "backup.copy_to", \.backup.copyTo, .backupLocations, "further directories and off-site locations", .reload,

@@ -215,6 +215,7 @@ struct ClusterViewBuilder {
         v.longestTransactionSeconds = server?.longestTransactionSeconds
         v.slots = server?.slots ?? []
         v.slotCopies = isPrimary == false ? report.slotCopies(under: state.primary?.token) : nil
+        v.archive = isFresh ? report.facts?.archive : nil
         v.job = report.job
         v.virtualAddress = report.address
         return v

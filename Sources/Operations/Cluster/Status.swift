@@ -108,6 +108,8 @@ package struct StatusOutput: OperationOutput {
     package var waitingRuns: [WaitingRun]?
     /// The newest good backup of the cluster's state; null when none is known.
     @Nullable package var backup: Backup?
+    /// The WAL archive and the backups of the table data; absent when no node has reported on them.
+    package var dataProtection: DataProtection?
     /// null when no node was recently restored from a data backup.
     @Nullable package var recoveries: [Recovery]? = nil
     package var splitBrain: Bool
@@ -153,7 +155,10 @@ package struct StatusOutput: OperationOutput {
         standby = StateDocument.Standby(view)
         standbyOf = view.standby?.upstream.address
         staleSeconds = view.staleSeconds
-        self.findings = findings
+        let protection = DataProtection(view)
+        dataProtection = protection
+        // Not part of `cluster.healthy`, which the runbook that corrects `archive_command` requires.
+        self.findings = findings + (protection?.archiveProblems ?? [])
         hints = view.hints
         exit = 0
     }
@@ -218,6 +223,7 @@ extension StatusOutput {
         lines += nodes.compactMap { node in node.waitsFor.map { "\(node.name) waits for \(VisibleText.line($0))" } }
         // What keeps a single server from running or following, in its own words.
         lines += findings.filter { finding in nodes.contains { finding.hasPrefix($0.name + ": ") } }
+        lines += dataProtection?.statusLines ?? []
         lines += (hints ?? []).flatMap(\.lines)
         return lines.joined(separator: "\n")
     }
@@ -240,7 +246,7 @@ extension StatusOutput {
         }
         return [
             cluster.name, follows, "epoch \(cluster.epoch)", "\(leader) (term \(raft.term))", quorum, paused.text, sync,
-            backup.map { "backup \(DecimalText.age($0.ageSeconds)) ago" },
+            backup.map { "state backup \(DecimalText.age($0.ageSeconds)) ago" },
         ].compactMap { $0 }.joined(separator: " · ")
     }
 

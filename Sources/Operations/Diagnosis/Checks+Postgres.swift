@@ -137,16 +137,7 @@ extension DiagnosisCheck {
             }
             return wrong.isEmpty ? .ok("wal_level = \(level)") : .fail(wrong.joined(separator: ", "))
         },
-        server(
-            "archive", .warning, topics: [.postgres], asks: "the primary's WAL reaches the archive",
-            hint:
-                "see PostgreSQL's log on the primary for the error of `archive_command`; WAL is kept until it succeeds, and fills the disk"
-        ) { postgres in
-            guard let mode = postgres.settings["archive_mode"] else { return .skipped("the server could not be queried") }
-            guard mode != "off" else { return .skipped("archive_mode is off") }
-            guard let file = postgres.settings[PostgresDiagnosis.unarchived] else { return .ok("archive_mode = \(mode)") }
-            return .fail("\(file) could not be archived")
-        },
+        DataProtectionChecks.archiver,
         server(
             "supervised_by_guard", .error, topics: [.postgres], asks: "the guard owns the running server",
             hint: "restart the daemon; a server outside the guard is not stopped when the lease ends"

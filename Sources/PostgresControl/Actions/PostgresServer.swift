@@ -18,6 +18,7 @@ package final class PostgresServer: Sendable {
     private let hangWatch: HangWatch
     private let encryption: EncryptionTrial
     private let readiness: ReadinessWatch
+    private let archiveWatch: ArchiveWatch
     private let reading = Mutex(Reading())
 
     private struct Reading: Sendable {
@@ -41,6 +42,7 @@ package final class PostgresServer: Sendable {
         hangWatch = HangWatch(input)
         encryption = EncryptionTrial(input)
         readiness = ReadinessWatch(inspector: ReadinessInspector(input: input, programs: programs))
+        archiveWatch = ArchiveWatch(input: input)
         keeper = QuarantineKeeper(input)
         dryRunSurvey = ReseedSurvey(input: input)
         worker = ServerWorker(input: input, programs: programs, reader: reader)
@@ -190,6 +192,7 @@ package final class PostgresServer: Sendable {
         var facts = await reader.read()
         encryption.complete(&facts)
         readiness.complete(facts: &facts)
+        archiveWatch.complete(facts: &facts)
         facts.access = access.facts
         reading.withLock { reading in
             reading.current = nil

@@ -75,6 +75,12 @@ struct MetricRow: Sendable {
                 "backup_duration_seconds", "backup_size_bytes", "backup_raft_index", "backup_verified", "backup_count",
                 "backup_copies_failed", "backup_drill_last_success_timestamp_seconds",
             ], .gauge, ["series": []]),
+        MetricRow(
+            [
+                "wal_archive_failing", "wal_archive_waiting_files", "wal_archive_waiting_seconds",
+                "wal_archive_last_success_timestamp_seconds", "data_backup_last_success_timestamp_seconds", "data_backup_missing",
+                "data_backup_check_failed",
+            ], .gauge),
         MetricRow(["build_info"], .gauge, ["version": [], "commit": []]),
         MetricRow(["tls_not_after_timestamp_seconds"], .gauge, ["certificate": []]),
         // PX10

@@ -25,6 +25,7 @@ package enum ExampleDiagnosis {
         facts.backup.directory = "/backup/pgbastion"
         facts.backup.exists = true
         facts.backup.isWritable = true
+        facts.backup.dataMaxAgeSeconds = 8 * 86_400
         facts.rollbackCopy.path = "/usr/local/bin/pgbastion.backup"
         facts.rollbackCopy.exists = true
         facts.rollbackCopy.version = "1.1.0"

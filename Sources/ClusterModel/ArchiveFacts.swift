@@ -1,0 +1,61 @@
+/// How WAL archiving and the data backups stand, as one node sees them. For display only: no decision depends on it.
+package struct ArchiveFacts: Sendable, Codable, Hashable {
+    /// Limit: PostgreSQL retries a failed file once a minute, so a working archiver is never idle for longer while files wait.
+    private static let stallSeconds: Int64 = 60
+    /// Limit: a bulk load may outrun a working archiver for a while.
+    private static let backlogSeconds: Int64 = 900
+
+    /// `archive_mode` is not `off`.
+    package var isEnabled: Bool
+    /// WAL files that wait for this server's archiver; 0 on a standby that has none.
+    package var waitingFiles: Int = 0
+    /// For how long the oldest of them has waited.
+    package var waitingSeconds: Int64 = 0
+    /// For how long files have waited without any being archived.
+    package var stalledSeconds: Int64 = 0
+    /// The file of the archiver's last attempt, if that failed.
+    package var failedFile: String?
+    /// Seconds since 1970.
+    package var lastArchivedAt: Int64?
+    /// `archive_command` is a plain call of pgBackRest, which can be asked for its backups.
+    package var usesPgBackRest: Bool = false
+    /// nil until pgBackRest has answered.
+    package var dataBackup: DataBackupFacts?
+
+    package init(isEnabled: Bool) { self.isEnabled = isEnabled }
+
+    /// `pg_stat_archiver` alone misses a command that hangs, is empty or is not installed.
+    package var isFailing: Bool { waitingFiles > 0 && (failedFile != nil || stalledSeconds >= Self.stallSeconds) }
+
+    /// nil while WAL reaches the archive in time.
+    package var problem: String? {
+        guard isFailing || waitingSeconds >= Self.backlogSeconds else { return nil }
+        let backlog: String = waitingFiles == 1 ? "1 file is waiting" : "\(waitingFiles) files are waiting"
+        if let failedFile { return "WAL archiving fails: \(failedFile) could not be archived; \(backlog)" }
+        if isFailing { return "WAL archiving has made no progress for \(DecimalText.age(Double(stalledSeconds))); \(backlog)" }
+        return "WAL archiving is \(DecimalText.age(Double(waitingSeconds))) behind; \(backlog)"
+    }
+}
+
+/// What `pgbackrest info` says about this cluster's backups. With neither a backup nor an error, there is none.
+package struct DataBackupFacts: Sendable, Codable, Hashable {
+    package struct Backup: Sendable, Codable, Hashable {
+        package var label: String
+        /// Seconds since 1970.
+        package var finishedAt: Int64
+
+        package init(label: String, finishedAt: Int64) {
+            self.label = label
+            self.finishedAt = finishedAt
+        }
+    }
+
+    package var newest: Backup?
+    /// Why a repository could not be read.
+    package var error: String?
+
+    package init(newest: Backup? = nil, error: String? = nil) {
+        self.newest = newest
+        self.error = error
+    }
+}

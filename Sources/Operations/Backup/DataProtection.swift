@@ -1,0 +1,68 @@
+import ClusterModel
+
+/// What the nodes' reports say about the WAL archive and the backups of the table data. `status`, `doctor` and the metrics show this.
+package struct DataProtection: Codable, Sendable {
+    package enum BackupState: String, Codable, Sendable, CaseIterable {
+        case found
+        /// pgBackRest has no backup of this cluster, or WAL is not archived.
+        case missing
+        /// pgBackRest has not answered, or could not read its repository.
+        case unknown
+        /// The archive is not pgBackRest's.
+        case unmonitored
+    }
+
+    package var archiveEnabled: Bool
+    /// Each begins with its node; empty while WAL reaches the archive in time.
+    package var archiveProblems: [String]
+    package var backupState: BackupState
+    @Nullable package var backupLabel: String?
+    @Nullable package var backupFinishedAt: String?
+    @Nullable package var backupAgeSeconds: Double?
+    /// The nodes that could not read a repository, each with pgBackRest's error.
+    package var repositoryErrors: [String]
+
+    /// nil when no node has reported on its archive.
+    package init?(_ view: ClusterView) {
+        let reports: [(node: NodeName, facts: ArchiveFacts)] = view.nodes.compactMap { node in node.archive.map { (node.name, $0) } }
+        guard !reports.isEmpty else { return nil }
+        let answers: [DataBackupFacts] = reports.compactMap(\.facts.dataBackup)
+        let newest: DataBackupFacts.Backup? = answers.compactMap(\.newest).max { $0.finishedAt < $1.finishedAt }
+        archiveEnabled = view.primaryNode?.archive?.isEnabled ?? reports.contains { $0.facts.isEnabled }
+        archiveProblems = reports.compactMap { report in report.facts.problem.map { "\(report.node): \(VisibleText.line($0))" } }
+        repositoryErrors = reports.compactMap { report in
+            report.facts.dataBackup?.error.map { "\(report.node): could not list the data backups: \(VisibleText.line($0))" }
+        }
+        if newest != nil {
+            backupState = .found
+        } else if reports.contains(where: \.facts.usesPgBackRest) {
+            // A repository that one node cannot read may be the one with the backups.
+            backupState = answers.isEmpty || answers.contains { $0.error != nil } ? .unknown : .missing
+        } else {
+            backupState = archiveEnabled ? .unmonitored : .missing
+        }
+        backupLabel = newest.map { VisibleText.line($0.label) }
+        backupFinishedAt = newest.map { WallTime.text(milliseconds: $0.finishedAt * 1_000) }
+        backupAgeSeconds = newest.flatMap { backup in Timestamp.seconds(view.capturedAt).map { max(0, $0 - Double(backup.finishedAt)) } }
+    }
+
+    var backupSummary: String {
+        switch backupState {
+        case .found:
+            let age: String = backupAgeSeconds.map { " \(DecimalText.age($0)) ago" } ?? ""
+            return "last data backup\(age) (\(backupLabel ?? "-"))" + (archiveEnabled ? "" : ", but WAL is not archived")
+        case .missing: return archiveEnabled ? "no data backup: pgBackRest has none of this cluster" : Self.notArchived
+        case .unknown: return "last data backup unknown: pgBackRest has not listed its backups"
+        case .unmonitored: return "data backups are not monitored: archive_command is not a plain call of pgBackRest"
+        }
+    }
+
+    static let notArchived: String = "no data backup is known, and WAL is not archived"
+    static let setupHint: String = "see `pgbastion backup setup --help`"
+    static let backupHint: String = "run `pgbastion backup --data`"
+
+    var statusLines: [String] {
+        let hint: String = backupState == .missing ? "; " + (archiveEnabled ? Self.backupHint : Self.setupHint) : ""
+        return repositoryErrors + [backupSummary + hint]
+    }
+}
