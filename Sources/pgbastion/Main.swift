@@ -13,6 +13,7 @@ enum Main {
         let arguments = Array(CommandLine.arguments.dropFirst())
         if arguments.first == "guard" { ChildCommand.run { () throws(BastionError) in try GuardEntry.run(Array(arguments.dropFirst())) } }
         if arguments.first == "proxy" { ChildCommand.run { () throws(BastionError) in try ProxyEntry.run(Array(arguments.dropFirst())) } }
+        if arguments == [SetupStepRunner.argument] { exit(await SetupStepRunner.serve()) }
         if let complaint = ArgumentText.complaint(rawArguments) {
             Terminal.standard().note("Error: \(complaint)")
             exit(ErrorCode.usage.exitStatus)

@@ -21,6 +21,7 @@ import Testing
         #expect(fields(ResetInput.self) == parameters(RecoveryOperations.nodeReset))
         #expect(fields(ConfigInitInput.self) == parameters(RecoveryOperations.configInit))
         #expect(fields(MigratePatroniInput.self) == parameters(MigrationOperations.patroni))
+        #expect(fields(BackupSetupInput.self) == parameters(DataBackupOperations.setup))
         #expect(fields(MigrateStepInput.self) == parameters(MigrationOperations.step))
         #expect(
             fields(BackupInput.self).union(fields(BackupDrillInput.self))

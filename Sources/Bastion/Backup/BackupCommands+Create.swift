@@ -11,16 +11,25 @@ extension OfflineCommands {
         let configuration = try configuration()
         var run = try BackupRun(commands: self, configuration: configuration, input: input)
         let allNodes = input.allNodes == true ? try AllNodesBackup(input: input, connection: run.connection) : nil
+        let data = try DataBackupRun(input: input, configuration: configuration, connection: run.connection)
         guard !dryRun else { return OperationResult(text: run.intention, data: run.intentionData) }
         do throws(BastionError) {
             // Before the delay: nodes that looked at different times could each find that another one leads.
-            if let reason = try await run.reasonToSkip() {
+            if let reason = data == nil ? try await run.reasonToSkip() : try await data?.reasonToSkip() {
                 return try OperationResult(BackupCreateOutput(series: run.series, mode: run.mode, skipped: reason))
             }
             await run.splay()
             if let allNodes { return try OperationResult(try await allNodes.run()) }
             await run.ping(.start)
+            let dataBackup = try await data?.perform()
+            if let dataBackup { note("stored \(dataBackup.text)") }
             var output = try await run.carryOut()
+            output.dataBackup = dataBackup
+            if let dataBackup, dataBackup.hasPageErrors {
+                throw BastionError(
+                    .integrity, "backup \(dataBackup.label) was stored, but the database has pages with a wrong checksum",
+                    hint: "`pgbackrest info --set=\(dataBackup.label)` with the stanza lists the files; keep the older backups")
+            }
             await run.finish(exitStatus: 0)
             output.warnings = run.warnings
             guard run.targets.usesStandardOutput else { return try OperationResult(output) }
@@ -80,7 +89,8 @@ struct BackupRun {
     // MARK: before
 
     var intention: String {
-        "would store a \(mode) backup of series \(series) in \(directory)\(copyDirectories.map { ", and in \($0)" }.joined())"
+        (input.data == true ? "if this node is the primary, would back up the data with pgBackRest, and " : "")
+            + "would store a \(mode) backup of series \(series) in \(directory)\(copyDirectories.map { ", and in \($0)" }.joined())"
             + (input.allNodes == true ? ", and likewise on every other node" : "") + (input.noPrune == true ? "" : ", then apply retention")
     }
     var intentionData: JSONValue {

@@ -64,7 +64,8 @@ package struct OfflineCommands: Sendable {
                 try await task.run()
             }
         case MigrationOperations.patroni.name:
-            let task = PatroniImport(input: try JSONText.decode(MigratePatroniInput.self, from: input), configurationPath: configurationPath)
+            let task = PatroniImport(
+                input: try JSONText.decode(MigratePatroniInput.self, from: input), configurationPath: configurationPath)
             return Work { () throws(BastionError) in
                 throw BastionError(.usage, "without --write, migrate patroni changes nothing")
             } run: { () throws(BastionError) in
@@ -78,6 +79,9 @@ package struct OfflineCommands: Sendable {
             } run: { () throws(BastionError) in
                 try await task.run()
             }
+        case DataBackupOperations.setup.name:
+            let task = BackupSetup(input: try JSONText.decode(BackupSetupInput.self, from: input), commands: self)
+            return Work(rehearse: task.rehearse, run: task.run)
         default:
             return Work { () throws(BastionError) in
                 let plan = try await run(operation.name, input: input, dryRun: true)

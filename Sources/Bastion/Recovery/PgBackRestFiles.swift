@@ -29,6 +29,18 @@ struct PgBackRestFiles {
         }
     }
 
+    /// The options of all files; none if pgBackRest is not configured.
+    func configuration(stanza: String) -> PgBackRestConfiguration {
+        let files = read()
+        return PgBackRestConfiguration(
+            stanza: stanza, lines: Self.isConfigured(files) ? files.sorted { $0.key < $1.key }.flatMap(\.value) : [])
+    }
+
+    /// Source: the options that pgBackRest refuses on its command line.
+    static func isSecret(option: some StringProtocol) -> Bool {
+        ["-pass", "-passphrase", "-key", "-secret", "-token"].contains { option.hasSuffix($0) }
+    }
+
     /// Without comments, which may hold retired secrets.
     private func read() -> [String: [String]] {
         var files: [String: String] = [:]
@@ -51,8 +63,6 @@ struct PgBackRestFiles {
 
     private static func redacted(_ line: String) -> String {
         let option = line.prefix { $0 != "=" && !$0.isWhitespace }
-        // Source: the options that pgBackRest refuses on its command line.
-        let isSecret = ["-pass", "-passphrase", "-key", "-secret", "-token"].contains { option.hasSuffix($0) }
-        return isSecret ? "\(option)=\(Redactor.mark)" : Redactor().redact(text: line)
+        return isSecret(option: option) ? "\(option)=\(Redactor.mark)" : Redactor().redact(text: line)
     }
 }

@@ -8,7 +8,8 @@ extension OperationDefinition {
             .sandboxKill,
             .sandboxFreeze,
             .sandboxDemo, .sandboxMeasure, .guardProcess,
-        ] + BackupOperations.definitions + runbookFileCommands + runbookRunCommands + contextCommands + alertCommands
+        ] + BackupOperations.definitions + [DataBackupOperations.setup] + runbookFileCommands + runbookRunCommands + contextCommands
+        + alertCommands
         + [RecoveryOperations.restore, RecoveryOperations.raftRecover, RecoveryOperations.nodeReset, supportBundle]
         + MigrationOperations.commands
 

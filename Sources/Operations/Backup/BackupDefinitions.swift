@@ -31,7 +31,8 @@ package enum BackupOperations {
         discussion: """
             A consistent copy at one log index that a quorum has confirmed, built by the daemon, verified here before it gets
             its name. Then retention removes what the policy no longer keeps. --stale takes the state of any reachable node,
-            --offline that of a stopped daemon's directory. A backup holds no PostgreSQL data, and recognized secrets are redacted.
+            --offline that of a stopped daemon's directory. Recognized secrets are redacted. A state backup holds no PostgreSQL data:
+            with --data, the primary's node first backs that up with pgBackRest (see backup setup), and other nodes skip.
             A location is a directory, s3://BUCKET/PATH, sftp://USER@HOST/PATH, USER@HOST:PATH, RCLONE-REMOTE:PATH, or - for
             standard output. Off-site copies need rclone; each is read back and compared.
             """,
@@ -63,12 +64,13 @@ package enum BackupOperations {
             ParameterDefinition(name: "leader_wait", kind: .duration, help: "how long to wait for a Raft leader", defaultText: "20s"),
             ParameterDefinition(name: "splay", kind: .duration, help: "first wait a random time up to this", example: "5m"),
             ParameterDefinition(name: "lock_wait", kind: .duration, help: "how long to wait for another backup or prune", example: "30s"),
-        ],
+        ] + DataBackupOperations.createParameters,
         risk: .reversible, scope: .offline, isIdempotent: false,
         errorCodes: [.noLeader, .incomplete, .locked, .integrity, .io, .invalidConfiguration, .nodeRunning],
         examples: [
             "pgbastion backup", "pgbastion backup create --series pre-upgrade", "pgbastion backup -q --if-leader --splay 5m",
             "pgbastion backup create --offline", "pgbastion backup --copy-to s3://bucket/pgbastion", "pgbastion backup --all-nodes",
+            "pgbastion backup --data -q",
         ], aliases: ["backup"])
 
     package static let list = OperationDefinition(

@@ -22,6 +22,8 @@ package struct BackupInput: Codable, Sendable {
     package var lockWait: DurationValue?
     package var leaderWait: DurationValue?
     package var allNodes: Bool?
+    package var data: Bool?
+    package var type: DataBackup.Kind?
     package var encryptTo: [String]?
     package var identity: String?
     package var all: Bool?

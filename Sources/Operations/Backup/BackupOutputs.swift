@@ -33,6 +33,8 @@ package struct BackupCreateOutput: OperationOutput {
     package var nodes: [Node] = []
     /// Locations that hold a copy.
     package var copies: [String] = []
+    /// Only with `--data`.
+    package var dataBackup: DataBackup?
     package var durationSeconds = 0.0
     package var warnings: [String] = []
 
@@ -59,6 +61,7 @@ package struct BackupCreateOutput: OperationOutput {
         var lines = ["backup \(id ?? "-")  \(size)  \(verified ? "verified" : "not verified")  \(agreed)", path ?? "-"]
         lines += copies.map { "copy in \($0)" }
         lines.append("retention: kept \(kept), removed \(pruned.count)")
+        if let dataBackup { lines.append(dataBackup.text) }
         return lines.joined(separator: "\n")
     }
 }

@@ -5,7 +5,8 @@ import Operations
 
 /// `backup ...`, `restore`, `raft recover`, `node reset`, `config init`, `migrate ...`: each is one operation, carried out here.
 struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {
-    static let all: [any LocalCommand] = (BackupOperations.definitions + RecoveryOperations.commands + MigrationOperations.commands)
+    static let all: [any LocalCommand] =
+        (BackupOperations.definitions + [DataBackupOperations.setup] + RecoveryOperations.commands + MigrationOperations.commands)
         .map { OfflineCommand(definition: $0) }
 
     let definition: OperationDefinition

@@ -108,11 +108,9 @@ struct MachineExecutor {
         guard let destination else {
             return try await ExternalTool(program: "/bin/sh", timeout: timeout, input: input).run(["-c", MachineScript.command])
         }
-        // Everything else, host key checking included, is the operator's own ssh configuration.
-        let options: [String] = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"]
         do throws(BastionError) {
             return try await ExternalTool(program: "ssh", timeout: timeout, input: input).run(
-                options + ["--", destination, MachineScript.command])
+                SSHDestinations.batchOptions + ["--", destination, MachineScript.command])
         } catch {
             throw error.code == .preconditionFailed ? BastionError(.unavailable, error.message) : error
         }

@@ -3,6 +3,9 @@ import Operations
 
 /// `--ssh` with its `--ssh-host` options: the destination that `ssh` is given for each node.
 package struct SSHDestinations: Sendable {
+    /// Everything else, host key checking included, is the operator's own ssh configuration.
+    static let batchOptions: [String] = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"]
+
     private var byNode: [String: String] = [:]
     private var pattern: String = "{address}"
     /// The options again, for a command that continues the run.

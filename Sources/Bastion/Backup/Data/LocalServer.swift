@@ -1,0 +1,86 @@
+import CLinux
+import ClusterModel
+import ConfigFiles
+import Glibc
+import PostgresControl
+
+/// This node's PostgreSQL, as a command that is typed on the node reaches it: through programs run as the service user.
+struct LocalServer: Sendable {
+    /// What the running server says about itself.
+    struct Settings: Codable, Sendable {
+        var archiveMode: String
+        var archiveCommand: String
+        var archiveLibrary: String
+        var hasArchiveTimeout: Bool
+        var isInRecovery: Bool
+        /// PostgreSQL shows it as a signed number.
+        var signedIdentifier: Int64
+
+        var systemIdentifier: UInt64 { UInt64(bitPattern: signedIdentifier) }
+        var isArchiving: Bool { archiveMode != "off" }
+        var pgBackRest: PgBackRestArchive? {
+            isArchiving && archiveLibrary.isEmpty ? PgBackRestArchive(archiveCommand: archiveCommand) : nil
+        }
+    }
+
+    private static let settingsQuery: String = """
+        SELECT json_build_object('archive_mode', current_setting('archive_mode'), 'archive_command', current_setting('archive_command'),
+          'archive_library', coalesce(current_setting('archive_library', true), ''),
+          'has_archive_timeout', current_setting('archive_timeout') <> '0', 'is_in_recovery', pg_is_in_recovery(),
+          'signed_identifier', system_identifier) FROM pg_control_system()
+        """
+
+    let input: PostgresSettingsInput
+    let account: ServiceAccount
+
+    /// nil on a witness.
+    init?(_ configuration: NodeConfiguration) {
+        guard let postgresql = configuration.postgresql, let directory = postgresql.dataDirectory else { return nil }
+        input = configuration.postgresInput(postgresql, dataDirectory: directory)
+        account = ServiceAccount(configuration)
+    }
+
+    func settings() async throws(BastionError) -> Settings {
+        let outcome = try await run(
+            [
+                input.binDirectory + "/psql", "-XAtw", "--host=\(input.socketDirectory)", "--port=\(input.port)",
+                "--username=\(input.superuser)", "--dbname=\(input.database)", "--command=\(Self.settingsQuery)",
+            ], timeout: .seconds(60))
+        guard outcome.exitStatus == 0 else {
+            throw BastionError(
+                .unavailable, "could not query this node's PostgreSQL", detail: outcome.errorLines.first,
+                hint: "run this as root or \(account.name), and see `pgbastion status`")
+        }
+        return try JSONText.decode(Settings.self, from: outcome.output)
+    }
+
+    /// - Parameter lines: Its standard input, which may hold secrets.
+    func run(_ command: [String], lines: [String]? = nil, timeout: Duration) async throws(BastionError) -> ExternalTool.Outcome {
+        // Neither `runuser`, which is not in cron's path, nor `sudo`, which logs its environment.
+        let asUser = account.owner.map { ["setpriv", "--reuid=\($0.user)", "--regid=\($0.group)", "--init-groups"] } ?? []
+        let home = getpwnam(account.name).map { String(cString: $0.pointee.pw_dir) } ?? "/"
+        let tool = ExternalTool(program: "/usr/bin/env", environment: ["HOME": home, "USER": account.name], timeout: timeout)
+        let arguments = ["--chdir=/"] + asUser + command
+        guard let lines else { return try await tool.run(arguments) }
+        return try await tool.run(arguments, piping: Array(lines.map { $0 + "\n" }.joined().utf8))
+    }
+}
+
+extension ExternalTool {
+    /// Limit: what a pipe holds before its reader has started.
+    private static let pipeBytes: Int = 60 << 10
+
+    /// The bytes reach the program's standard input without touching a disk.
+    func run(_ arguments: [String], piping bytes: [UInt8]) async throws(BastionError) -> Outcome {
+        var ends: [Int32] = [-1, -1]
+        guard bytes.count <= Self.pipeBytes else { throw BastionError(.tooLarge, "the input of \(program) exceeds 60 KiB") }
+        guard pipe(&ends) == 0 else { throw BastionError(.io, "could not create a pipe", detail: String(cString: strerror(errno))) }
+        defer { close(ends[0]) }
+        let isWritten = fcntl(ends[1], F_SETFL, O_NONBLOCK) == 0 && pgb_write_all(ends[1], bytes, bytes.count) == 0
+        close(ends[1])
+        guard isWritten else { throw BastionError(.io, "could not write the input of \(program)") }
+        var tool = self
+        tool.input = ends[0]
+        return try await tool.run(arguments)
+    }
+}
