@@ -37,18 +37,24 @@ def sftp_server(lab, node):
     return vault
 
 
-def s3_server(lab):
+def s3_server(lab, tls=False):
     """MinIO with the bucket `backups`: the program in PATH, else conda-forge's, which stays in .build/minio."""
     prefix = Path(__file__).resolve().parents[2] / ".build" / "minio"
     program = Path(shutil.which("minio") or prefix / "bin" / "minio")
     expect(program.exists(), "MinIO is not installed: `make test-recovery` installs it")
     vault = lab.machine("vault")
     shutil.copy(program, vault.path("/usr/local/bin/minio"))
+    if tls:
+        vault.run(
+            "mkdir -p /root/.minio/certs && cd /root/.minio/certs && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=vault"
+            " -addext subjectAltName=DNS:vault -keyout private.key -out public.crt"
+        )
+    curl = "curl -sf --cacert /root/.minio/certs/public.crt https" if tls else "curl -sf http"
     vault.run(
         "mkdir -p /srv/s3/backups; systemd-run -E HOME=/root -E MINIO_ROOT_USER=labuser -E MINIO_ROOT_PASSWORD=HUSH-dummy"
         " -E MINIO_UPDATE=off -E MINIO_BROWSER=off -E MINIO_CI_CD=on minio server /srv/s3"
     )
-    wait("MinIO is ready", 60, lambda: vault.run("curl -sf http://vault:9000/minio/health/cluster", check=False).status == 0)
+    wait("MinIO is ready", 60, lambda: vault.run(f"{curl}://vault:9000/minio/health/cluster", check=False).status == 0)
     return vault
 
 

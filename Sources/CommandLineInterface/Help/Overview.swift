@@ -38,6 +38,7 @@ enum Overview {
             "BACK UP AND RECOVER",
             [
                 ("backup", "store a verified backup of the cluster state"),
+                ("backup setup", "set pgBackRest up to protect the table data"),
                 ("backup drill", "test a restore without changing this node"),
                 ("restore latest --bootstrap", "restore a lost cluster from a backup"),
                 ("node rejoin node3", "bring a lost node back into the cluster"),

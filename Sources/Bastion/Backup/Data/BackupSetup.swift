@@ -1,4 +1,5 @@
 import ClusterModel
+import ConfigFiles
 import Operations
 
 /// `backup setup`: pgBackRest on every data node, archiving, the first backup and a drill. It keeps no journal, because every

@@ -3,6 +3,7 @@ import ClusterModel
 import ConfigFiles
 import Glibc
 import PostgresControl
+import RaftIO
 
 /// This node's PostgreSQL, as a command that is typed on the node reaches it: through programs run as the service user.
 struct LocalServer: Sendable {

@@ -1,6 +1,7 @@
 import ClusterModel
 import Glibc
 import Operations
+import PostgresControl
 
 /// Runs pgBackRest for one stanza on this node, as the service user.
 struct PgBackRest: Sendable {

@@ -2,6 +2,7 @@ import ClusterModel
 import ConfigFiles
 import Glibc
 import Operations
+import PostgresControl
 
 /// One step of `backup setup` on one data node. Each can be repeated.
 struct SetupStep: Codable, Sendable {
