@@ -139,8 +139,7 @@ private struct DecisionLine {
                 "node.registered", "\(record.name) is \(known ? "updated" : "registered") at \(record.host):\(record.raftPort)",
                 node: record.name)
         case .raiseFeatures:
-            return DecisionLine(
-                "members.proven", "every member has proven the cluster's secret: nobody is let in without it from now on")
+            return DecisionLine("members.proven", AuditChainRepair.membersProven)
         case .requirePrograms:
             return DecisionLine("members.upgraded", "every member runs a program that knows plans and tags by command: older ones stay out")
         case .finalizeUpgrade(let level):

@@ -142,6 +142,7 @@ extension ClusterState {
             text: "cluster \(old) is \(archive.manner == .restore ? "restored from" : "recovered from") \(archive.archiveID) "
                 + "(sha256 \(archive.sha256)) as cluster \(newID), epoch \(cluster?.epoch ?? 0)")
         record.actor = archive.by
+        decisions = AuditChainRepair.repaired(decisions)
         decisions.chain(record, keeping: Caps.decisions)
     }
 }
