@@ -98,6 +98,25 @@ import Testing
         }
     }
 
+    @Test(arguments: [("99.0.0", 65), ("1.0.0", 9)] as [(String, Int32)])
+    func `a state that does not load is damage, unless a newer version wrote it`(version: String, status: Int32) async throws {
+        try node.make(entries: 3, committed: 3)
+        let path = try await create()
+        let file = try ArchiveFile(path: path)
+        let manifest = try ArchiveReader.manifest(file)
+        var state = try JSONParser.parse(try ArchiveReader.member(ArchiveMember.state, of: file))
+        state.set("unknown", at: ["cluster", "later_field"])
+        let prepared = try BackupContents(
+            createdAt: manifest.createdAt, tool: .init(version: version, commit: "abc"), cluster: manifest.cluster, source: manifest.source,
+            raft: manifest.raft, stateFacts: .init(schemaVersion: 1, agreedBy: [], disagree: [], counts: [:]), postgres: manifest.postgres,
+            state: .bytes(state.canonicalBytes), membership: Array("{}".utf8), facts: Array("{}".utf8), runs: Array("[]".utf8)
+        ).prepared()
+        try TextFiles.write(try ArchiveWriter.bytes(of: prepared), to: path)
+        unlink(path + ".sha256")
+        let result = try await run("verify", ["archive": .string(path), "quarantine": .bool(true)])
+        #expect(result.exitStatus == status && (access(path, F_OK) == 0) == (status == 65), "\(result.text)")
+    }
+
     @Test func `nothing is stored if a location or a recipient is invalid`() async throws {
         try node.make(entries: 3, committed: 3)
         let inputs: [JSONValue] = [["copy_to": .array(["gs://bucket"])], ["encrypt_to": .array(["age1typo"])], ["all_nodes": .bool(true)]]

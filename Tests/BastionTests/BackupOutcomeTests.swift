@@ -59,6 +59,29 @@ import Testing
         #expect(access(damaged, F_OK) == 0 && access(unsealed + ".sha256", F_OK) != 0)
     }
 
+    @Test func `verify --all does not pass where it finds no backup`() async throws {
+        try folder.make(entries: 3, committed: 3)
+        let missing = folder.path("not mounted")
+        let error = await #expect(throws: BastionError.self) {
+            try await run("backup.verify", [("all", .bool(true)), ("dir", .string(missing))])
+        }
+        #expect(error?.code == .notFound && error?.hint?.contains("`pgbastion backup list --all --dir '\(missing)'`") == true)
+    }
+
+    @Test(arguments: [false, true])
+    func `an older backup does not pass in place of a damaged newest one`(isTruncated: Bool) async throws {
+        try folder.make(entries: 3, committed: 3)
+        let good = try await create()
+        let newest = try path(try await create())
+        if isTruncated { truncate(newest, 0) } else { damage(newest) }
+        for operation in ["backup.verify", "backup.drill"] { #expect(try await status { try await run(operation) } == 9, "\(operation)") }
+        let shown = try await run("backup.show", [("archive", "latest")])
+        #expect(shown.data["id"] == good.data["id"] && shown.warnings.contains { $0.hasPrefix(newest + " was skipped") })
+        #expect(try await run("backup.drill", [("archive", "latest-verified")]).text.contains("skipped     the table data"))
+        #expect(try await create().text.contains("no table data is saved"))
+        #expect(try await status { try await run("backup.verify") } == 0)
+    }
+
     @Test func `verify --quarantine puts aside what fails, and the link names the newest good archive`() async throws {
         try folder.make(entries: 3, committed: 3)
         let good = try path(try await create())

@@ -1,5 +1,6 @@
 import BackupArchive
 import ClusterModel
+import Operations
 
 /// One archive in one location.
 struct ArchiveCopy: Sendable {
@@ -17,6 +18,15 @@ struct ArchiveCopy: Sendable {
     var newerID: String?
 
     var address: String { store?.address(of: name) ?? "standard input" }
+
+    /// Judged by the names, since damage can hide the manifest.
+    func isSuspect(andNotOlderThan other: ArchiveCopy) -> Bool {
+        let pattern = /(.+)-(\d{8}T\d{6}Z)-e\d+-i/
+        guard [.damaged, .unreadable].contains(entry?.status), let mine = name.prefixMatch(of: pattern),
+            let theirs = other.name.prefixMatch(of: pattern)
+        else { return false }
+        return mine.1 == theirs.1 && mine.2 >= theirs.2
+    }
 
     func fetch() async throws(BastionError) -> StoredArchive {
         guard let store else { return StoredArchive(file: try StandardStreams.readArchive(), checksum: nil, summary: nil) }
@@ -44,6 +54,7 @@ extension StoredArchive {
                 let sealed = checksum == nil ? nil : try plain.sha256()
                 checked = ArchiveCopy.Checked(file: plain, report: try verifier.verify(plain, sealed: sealed, level: .full))
             }
+            checked.report.excuseNewerVersion()
             if let actual = checked.report.manifest?.id, let listed = summary?.manifest.id, actual != listed {
                 throw BastionError(.integrity, "the backup is \(actual), but its summary file describes \(listed)")
             }
@@ -61,5 +72,19 @@ extension StoredArchive {
         if identityFile == nil, let summary { return summary.manifest }
         let plain = try await AgeEncryption.decrypt(file, identityFile: identityFile)
         return try ArchiveReader.manifest(plain)
+    }
+}
+
+extension ArchiveVerifier.Report {
+    /// A failed report has a manifest only if every hash was right and the state then did not load unchanged, as happens with
+    /// fields that this version does not know.
+    fileprivate mutating func excuseNewerVersion() {
+        guard outcome == .failed, let writer = manifest.flatMap({ SemanticVersion($0.tool.version) }),
+            let own = SemanticVersion(BuildInformation.version), writer > own
+        else { return }
+        let message = "this version cannot load the state that pgbastion \(writer) saved"
+        outcome = .unsupported
+        findings = [message]
+        failure = BastionError(.invalidData, message, detail: "The backup's checksums are correct.", hint: "use a newer pgbastion")
     }
 }

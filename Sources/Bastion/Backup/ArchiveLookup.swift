@@ -28,6 +28,8 @@ struct ArchiveLookup: Sendable {
         var warnings: [String] = []
         /// Locations that could not be read.
         var failures: [BastionError] = []
+        /// Copies that `latest` passed over because they are listed as damaged or unreadable.
+        var skipped: [ArchiveCopy] = []
     }
 
     let stores: [any ArchiveStore]
@@ -50,8 +52,10 @@ struct ArchiveLookup: Sendable {
     }
 
     /// If one copy of the archive is damaged, the next is tried.
-    func open(_ word: String) async throws(BastionError) -> VerifiedArchive {
-        var found = try await find(word)
+    func open(_ word: String) async throws(BastionError) -> VerifiedArchive { try await open(found: try await find(word)) }
+
+    func open(found: Listing) async throws(BastionError) -> VerifiedArchive {
+        var found = found
         var firstFailure: BastionError?
         for copy in found.copies {
             do throws(BastionError) {
@@ -69,7 +73,7 @@ struct ArchiveLookup: Sendable {
                 found.warnings.append("\(copy.address) was skipped: \(error.message)")
             }
         }
-        throw firstFailure ?? notFound(word, in: stores)
+        throw firstFailure ?? notFound("backup", in: stores)
     }
 
     /// Every copy of the one archive that `word` names; never empty.
@@ -130,13 +134,15 @@ struct ArchiveLookup: Sendable {
         } else if clusters.count > 1 {
             throw BastionError(
                 .usage, "there are backups of several clusters: \(clusters.joined(separator: ", "))",
-                hint: "specify the backup by its id: `pgbastion backup list -o json`")
+                hint: "specify the backup by its id: `pgbastion backup list -o json\(dirOption(for: stores))`")
         }
         while word == "latest-verified", let copy = matches.first {
             if try await copy.verify(level: .full, identityFile: identityFile).report.outcome == .passed { break }
             listing.warnings.append("\(matches.removeFirst().address) was skipped: it fails verification")
         }
-        guard let chosen = matches.first else { throw listing.failures.first ?? notFound(word, in: stores) }
+        guard let chosen = matches.first else { throw listing.failures.first ?? notFound("backup \"\(word)\"", in: stores) }
+        if word == "latest" { listing.skipped = listing.copies.filter { $0.isSuspect(andNotOlderThan: chosen) } }
+        listing.warnings += listing.skipped.map { "\($0.address) was skipped: it is \($0.entry?.status.rawValue ?? "damaged")" }
         let newerID = chosen.entry?.manifest.flatMap { Self.newerID(than: $0, among: entries) }
         listing.copies = matches.filter { $0.entry?.manifest?.id == chosen.entry?.manifest?.id }
         for index in listing.copies.indices { listing.copies[index].newerID = newerID }
@@ -163,9 +169,17 @@ struct ArchiveLookup: Sendable {
         }?.id
     }
 
-    private func notFound(_ word: String, in stores: [any ArchiveStore]) -> BastionError {
+    /// A hint's `--dir`, so that its command looks where this one did.
+    func dirOption(for stores: [any ArchiveStore]) -> String {
+        guard stores.count == 1, stores[0].location != opener.settings.directory else { return "" }
+        return " --dir '\(stores[0].location.replacing("'", with: "'\\''"))'"
+    }
+
+    func notFound(_ what: String, in stores: [any ArchiveStore]) -> BastionError {
         BastionError(
-            .notFound, "there is no backup \"\(word)\" in \(stores.map { "\"\($0.location)\"" }.joined(separator: " or "))",
-            hint: "`pgbastion backup list --all` shows what is there and which node has the newest; --dir names another location")
+            .notFound, "there is no \(what) in \(stores.map { "\"\($0.location)\"" }.joined(separator: " or "))",
+            hint:
+                "`pgbastion backup list --all\(dirOption(for: stores))` shows what is there and which node has the newest; --dir names another location"
+        )
     }
 }

@@ -51,7 +51,7 @@ extension OfflineCommands {
         guard failures.isEmpty else {
             throw BastionError(
                 .incomplete, "could not delete all expired backups", detail: failures.joined(separator: "; "),
-                hint: "see `pgbastion backup prune --dry-run`")
+                hint: "see `pgbastion backup prune --dry-run\(try lookup(input).dirOption(for: [store]))`")
         }
     }
 

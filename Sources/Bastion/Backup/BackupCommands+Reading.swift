@@ -85,11 +85,14 @@ extension OfflineCommands {
         if input.all == true {
             var all = try await lookup.list(lookup.stores)
             all.copies = all.copies.filter { $0.entry?.status != .quarantined }.sorted { $0.name < $1.name }
+            // An unmounted volume or a mistyped location looks like this.
+            if all.copies.isEmpty, all.failures.isEmpty { throw lookup.notFound("backup", in: lookup.stores) }
             listings.append(all)
         }
         var output = BackupVerifyOutput(results: [])
         output.warnings = listings.flatMap(\.warnings)
-        for copy in listings.flatMap(\.copies) {
+        var seen: Set<String> = []
+        for copy in listings.flatMap({ $0.skipped + $0.copies }) where seen.insert(copy.address).inserted {
             if copy.store is RemoteStore { note("downloading \(copy.address)") }
             let row = try await verify(copy, level: input.level.flatMap(ArchiveVerifier.Level.init), identityFile: lookup.identityFile)
             output.results.append(row)

@@ -17,9 +17,16 @@ extension OfflineCommands {
             let drill = BackupDrill(input: try JSONText.decode(BackupDrillInput.self, from: input), commands: self)
             return try OperationResult(try await drill.run())
         }
+        let savesData = input["data"]?.bool == true
         let input = try JSONText.decode(BackupInput.self, from: input)
         switch operation {
-        case BackupOperations.create.name: return try await create(input, dryRun: dryRun)
+        case BackupOperations.create.name:
+            var result = try await create(input, dryRun: dryRun)
+            guard !savesData, !result.names.isEmpty else { return result }
+            let reminder = "\ncluster state only: no table data is saved without --data (see `pgbastion backup setup --help`)"
+            result.text += reminder
+            result.wideText += reminder
+            return result
         case BackupOperations.list.name: return try OperationResult(await addingNewestElsewhere(to: try await list(input), input))
         case BackupOperations.show.name: return try await show(input)
         case BackupOperations.verify.name: return try OperationResult(try await verify(input))

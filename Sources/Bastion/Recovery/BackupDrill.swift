@@ -16,7 +16,7 @@ struct BackupDrill {
     func run() async throws(BastionError) -> BackupDrillOutput {
         let configuration = try RecoverySite.configurationIfPresent(at: commands.configurationPath)
         let lookup = try ArchiveLookup(location: input.dir, identity: input.identity, configuration: configuration)
-        let source = try RestoreSource(try await lookup.open(input.archive ?? "latest"))
+        let source = try RestoreSource(try await open(in: lookup))
         for warning in source.archive.warnings { commands.note("warning: \(warning)") }
         // /tmp is often in memory, and too small for a database.
         let parent = input.temp ?? getenv("TMPDIR").map { String(cString: $0) } ?? (input.restoresData ? "/var/tmp" : "/tmp")
@@ -31,14 +31,28 @@ struct BackupDrill {
                 "verified    \(source.manifest.id), \(source.archive.isSealed ? "good" : "unsealed")",
                 "restored    into a private directory, removed again", "started     one isolated member, which committed an entry",
                 "compared    the restored state matches the backup",
-            ], postgres: data, failures: data?.failures(against: input) ?? [])
+            ] + (data == nil ? ["skipped     the table data; --data restores them too"] : []), postgres: data?.postgres,
+            failures: data?.failures ?? [])
         if output.ok, let node = configuration?.node.name { await record(output, of: source, on: node) }
         return output
     }
 
+    /// A restore falls back to an older backup with a warning. A drill that did so would hide the damage.
+    private func open(in lookup: ArchiveLookup) async throws(BastionError) -> VerifiedArchive {
+        let found = try await lookup.find(input.archive ?? "latest")
+        let chosen = found.copies[0]
+        for copy in found.skipped where copy.name != chosen.name {
+            guard let failure = try await copy.verify(level: .quick, identityFile: nil).report.failure else { continue }
+            throw BastionError(
+                failure.code, "the newest backup, \"\(copy.address)\", is damaged", detail: failure.detail,
+                hint: "take a new backup; to drill the newest intact one, name it: \(chosen.name)")
+        }
+        return try await lookup.open(found: found)
+    }
+
     private func restoreData(
         of source: RestoreSource, _ own: NodeConfiguration?, into directory: String
-    ) async throws(BastionError) -> BackupDrillOutput.Postgres {
+    ) async throws(BastionError) -> (postgres: BackupDrillOutput.Postgres, failures: [String]) {
         let configuration = if let own, own.kind == .data { own } else { try archivedConfiguration(source) }
         guard let recovery = try DataRecovery(configuration, state: source.state, options: input) else {
             throw DataSource.noMethod("or set postgresql.clone.methods")
@@ -47,9 +61,11 @@ struct BackupDrill {
         let database: String = input.database ?? configuration.postgresql?.connection.database ?? "postgres"
         let (point, rows) = try await recovery.intoScratch(directory, query: query, database: database, note: commands.note)
         let age = (point.lastCommitAt ?? point.backupStartedAt).flatMap { Timestamp.seconds(from: $0, to: startedAt) }
-        return BackupDrillOutput.Postgres(
+        let postgres = BackupDrillOutput.Postgres(
             method: recovery.plan.method.name, point: point, rows: rows, rtoSeconds: (ContinuousClock.now - started).inSeconds,
             rpoSeconds: age.map { max(0, $0) })
+        // A comparison with an aggregate of an empty table gives NULL, not false.
+        return (postgres, postgres.failures(against: input) + (rows == [[nil]] ? ["the query returned NULL"] : []))
     }
 
     /// For a backup host or a witness.

@@ -16,7 +16,7 @@ extension BackupOperations {
             directory, identity,
             ParameterDefinition(name: "data", kind: .flag, help: "also restore the PostgreSQL data"),
             ParameterDefinition(
-                name: "query", kind: .text, help: "SQL to run on the restored data; an error or the result false fails the drill"),
+                name: "query", kind: .text, help: "SQL to run on the restored data; an error, false or NULL fails the drill"),
             ParameterDefinition(name: "database", kind: .text, help: "database for the query; default: that of postgresql.connect_dsn"),
             ParameterDefinition(name: "max_rto", kind: .duration, help: "fail if the restore takes longer", example: "30m"),
             ParameterDefinition(name: "max_rpo", kind: .duration, help: "fail if the last recovered commit is older", example: "5m"),
