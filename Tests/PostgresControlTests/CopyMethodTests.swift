@@ -113,6 +113,10 @@ struct CopyMethodTests {
                 let (old, new) = (nodes[0], nodes[1])
                 let archive = Archive(old)
                 try await archive.bootstrap()
+                // More replication origins than PostgreSQL's default allows.
+                let origins = "FROM generate_series(1, 12) g"
+                #expect(old.server.query("SELECT count(pg_replication_origin_create('o' || g)) \(origins)") == "12")
+                #expect(old.server.query("SELECT count(pg_replication_origin_advance('o' || g, '0/1000')) \(origins)") == "12")
                 archive.makeBackup("-X", "none")
                 let second = archive.folder + "/wal/" + (try await archive.fill(segments: 3))[1]
                 #expect(TestProcess.run(["/bin/cp", "-a", archive.folder + "/backup", new.input.dataDirectory]) == 0)
@@ -197,7 +201,9 @@ private struct Archive {
         #expect(TestProcess.run(["/bin/mkdir", folder + "/wal"]) == 0)
         try await node.perform(.initialize)
         let configuration = node.input.dataDirectory + "/postgresql.conf"
-        let text = try String(contentsOfFile: configuration, encoding: .utf8)
+        var text = try String(contentsOfFile: configuration, encoding: .utf8)
+        // The sample file lists the setting in the versions that have it.
+        if text.contains("#max_active_replication_origins") { text = "max_active_replication_origins = 30\n" + text }
         try Data("archive_mode = on\narchive_command = '\(archiveCommand)'\n\(text)".utf8).write(to: URL(filePath: configuration))
         try await node.bootstrap()
         #expect(node.server.query("CREATE TABLE t (x int)") != nil)

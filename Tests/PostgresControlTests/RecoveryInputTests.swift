@@ -83,6 +83,20 @@ import Testing
         #expect(try settings(auto: command).targetText == "name=in file")
     }
 
+    @Test func `pgBackRest restores only the links that its command asks for`() throws {
+        let preset = try #require(CopyMethod.preset("pgbackrest")).command
+        #expect(CopyTool.linkOptions(for: preset) == ["--no-link-all", "--reset-link-map"])
+        #expect(CopyTool.linkOptions(for: ["/opt/pgbackrest", "restore", "--link-map=pg_wal=/wal"]) == ["--no-link-all"])
+        #expect(CopyTool.linkOptions(for: preset + ["--link-all"]) == ["--reset-link-map"])
+        #expect(CopyTool.linkOptions(for: preset + ["--no-link-all", "--reset-link-map"]).isEmpty)
+        #expect(CopyTool.linkOptions(for: ["/opt/own", "restore"]).isEmpty)
+    }
+
+    @Test func `replication origins have a limit of their own from version 18 on`() {
+        #expect(PostgresVersion(major: 17).replicationStateLimits == ["max_replication_slots"])
+        #expect(PostgresVersion(major: 18).replicationStateLimits == ["max_replication_slots", "max_active_replication_origins"])
+    }
+
     @Test func `backup tools inherit their variables, but not those of libpq or pgbastion`() {
         let names = ["WALG_S3_PREFIX", "PGBACKREST_REPO1_PATH", "PGPASSWORD", "PGBASTION_TOKEN", "NOTIFY_SOCKET", "LC_ALL", "a;b"]
         let inherited = ServerEnvironment.inherited(from: Dictionary(uniqueKeysWithValues: names.map { ($0, "x") }))

@@ -52,8 +52,7 @@ struct ArchiveRecovery: Sendable {
         var own = input
         (own.dataDirectory, own.socketDirectory, own.port, own.listenAddresses) = (directory, work, PendingRecovery.serverPort, [])
         (own.configFile, own.hbaFile, own.identFile) = (work + "/postgresql.conf", work + "/pg_hba.conf", work + "/pg_ident.conf")
-        // Also sizes the replication origins, which pg_control does not record.
-        own.commandLineSettings["max_replication_slots"] = "1000"
+        for name in PostgresVersion(major: major).replicationStateLimits { own.commandLineSettings[name] = "1000" }
         if isScratch { own.commandLineSettings.merge(["shared_buffers": "128MB", "huge_pages": "off"]) { _, small in small } }
         let environment = try ServerEnvironment.forCopy(input, major: major, owner: isScratch ? directory : input.dataDirectory)
         let script = FetchScript(

@@ -94,7 +94,7 @@ struct CopyTool: Sendable {
         for (name, value) in values where value.count == 1 { runner.environment["PGBASTION_" + name.rawValue.uppercased()] = value[0] }
         runner.mayGoOn = hasSpace
         let deadline = Deadline.after(method.timeLimit)
-        let arguments = method.command.dropFirst().flatMap { CopyMethod.filled($0, values) }
+        let arguments = method.command.dropFirst().flatMap { CopyMethod.filled($0, values) } + CopyTool.linkOptions(for: method.command)
         let result = try await runner.run(program, arguments, within: method.timeLimit) { line throws(BastionError) in
             reporter.read(method.hidingSecrets(line))
         }
@@ -111,6 +111,15 @@ struct CopyTool: Sendable {
                 detail: result.lines.last.map { method.hidingSecrets($0) }, hint: "raise its `time_limit`")
         }
         throw failure(result)
+    }
+
+    /// Safety: `link-all` and `link-map` in pgBackRest's configuration or environment aim a restore at the directories of the live
+    /// server, which `delta` then overwrites. Only the method's own command may ask for links.
+    static func linkOptions(for command: [String]) -> [String] {
+        guard command.first.map(DurableFiles.name(of:)) == "pgbackrest", command.contains("restore") else { return [] }
+        // pgBackRest rejects an option that is given twice.
+        let given: [Substring] = command.compactMap { $0.prefixMatch(of: /--(?:no-|reset-)?(link-all|link-map)/)?.1 }
+        return (given.contains("link-all") ? [] : ["--no-link-all"]) + (given.contains("link-map") ? [] : ["--reset-link-map"])
     }
 
     private func failure(_ result: ProgramResult) -> BastionError {

@@ -66,6 +66,8 @@ struct PostgresVersion: Sendable, Hashable {
         if major >= 18 { settings["idle_replication_slot_timeout"] = "0" }
         return settings
     }
+    /// The settings that limit the replication slots and origins that recovery can load. `pg_control` records none of them.
+    var replicationStateLimits: [String] { ["max_replication_slots"] + (major >= 18 ? ["max_active_replication_origins"] : []) }
     var slotSizeLimit: [String: String] { major >= 13 ? ["max_slot_wal_keep_size": "16GB"] : [:] }
 
     /// From the text of the file `PG_VERSION`, for example `15`.
