@@ -53,7 +53,7 @@ struct ServerTests {
                 #expect(node.server.query("SHOW work_mem") == "9MB")
                 let conf = try String(contentsOfFile: node.input.dataDirectory + "/postgresql.conf", encoding: .utf8)
                 let last = conf.split(separator: "\n").last
-                #expect(last?.hasPrefix("include '") == true && last?.hasSuffix("keep this line last") == true)
+                #expect(last?.hasPrefix("include_if_exists '") == true && last?.hasSuffix("keep this line last") == true)
                 // A managed parameter that the server refuses keeps its old value: nothing that fences may wait for it.
                 try await node.perform(.applySettings(node.settings(parameters: ["work_mem": "many"])))
                 #expect(node.server.query("SHOW work_mem") == "9MB")

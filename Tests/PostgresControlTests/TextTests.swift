@@ -86,9 +86,12 @@ struct TextTests {
         }
         let conf = try DurableFiles.read(layout.configFile)
         #expect(
-            conf
-                == "work_mem = 1MB\ninclude '\(directory.path)/state''s/postgresql/pgbastion.conf' # pgbastion: keep this line last\n"
-        )
+            conf == """
+                work_mem = 1MB
+                include_if_exists '\(directory.path)/pgbastion.standalone.conf' # pgbastion: keep this line last
+                include '\(directory.path)/state''s/postgresql/pgbastion.conf' # pgbastion: keep this line last
+
+                """)
         let hba = try #require(try DurableFiles.read(layout.hbaFile))
         #expect(hba.hasSuffix("# pgbastion: end\nlocal all all trust\n"))
         #expect(hba.contains("host replication \"replicator\" samehost scram-sha-256"))

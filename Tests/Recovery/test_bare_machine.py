@@ -134,7 +134,7 @@ def test_time_to_first_write(lab):
     plain.write("/etc/pgbackrest.conf", PGBACKREST)
     started = time.monotonic()
     plain.run(
-        f"""pgbackrest --stanza=main --archive-mode=off restore && sed -i /^include/d {DATA}/postgresql.conf &&
+        f"""pgbackrest --stanza=main --archive-mode=off restore &&
         /usr/lib/postgresql/15/bin/pg_ctl -D {DATA} -o '-p 5434' -l /tmp/log start""",
         user="postgres",
         timeout=900,

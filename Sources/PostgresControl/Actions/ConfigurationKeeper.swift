@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// Keeps pgbastion's parts in the operator's configuration files: the include line and the members' access rules.
+/// Keeps pgbastion's parts in the operator's configuration files: the include lines and the members' access rules.
 actor ConfigurationKeeper: ServerComponent {
     /// What those parts depend on. While it is the same nobody has to read them.
     private struct Snapshot: Hashable {
@@ -73,6 +73,10 @@ actor ConfigurationKeeper: ServerComponent {
         configuration.mark = mark
         if mark == nil, input.managesHBA { configuration.mark = try files.appliedMark() }
         if let text = order?.text { try files.keepCopies(before: text) }
+        // First, so that a file from before a downgrade is never included. A staged copy gets its own before it starts.
+        if DataDirectory.version(input.dataDirectory) != nil, try layout == self.layout() {
+            try StandaloneSettings(input: input, layout: layout).updateOrDelete()
+        }
         try configuration.apply()
         if let mark = configuration.mark { try files.remember(mark: mark) }
     }
@@ -98,17 +102,18 @@ actor ConfigurationKeeper: ServerComponent {
     /// Configuration management may write the operator's files anew at any time, without our parts: the line that includes the
     /// settings, and the rules by which members connect.
     func keepConfiguration() async throws(BastionError) {
-        if let kept, kept == snapshot(of: kept.files) { return }
+        if let kept, kept == snapshot(of: kept.files), DurableFiles.exists(input.standaloneFile) { return }
         let layout = try layout()
         let files = [layout.configFile, layout.hbaFile, layout.identFile]
         let before = files.map { FileStamp($0) }
         try apply(layout: layout)
         if files.map({ FileStamp($0) }) != before { try await query("SELECT pg_reload_conf()", "reload the configuration") }
         // Which files count is said by two others.
-        kept = snapshot(of: files + [input.adoptedFile, input.dataDirectory + "/postmaster.opts"])
+        let sources: [String] = [input.adoptedFile, input.dataDirectory + "/postmaster.opts"]
+        kept = snapshot(of: files + sources + [input.settingsFile, input.standaloneFile])
     }
 
-    /// PostgreSQL rejects a configuration whose included file is missing.
+    /// Without it `IncludeLines` makes PostgreSQL reject the configuration, as does the line of an older version.
     func createSettingsFile() throws(BastionError) {
         if !DurableFiles.exists(input.settingsFile) { try DurableFiles.write("# not set up yet\n", to: input.settingsFile) }
     }

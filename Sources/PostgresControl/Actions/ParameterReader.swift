@@ -59,6 +59,13 @@ actor ParameterReader: ServerComponent {
         }
     }
 
+    /// For a start that follows at once. Its sizes are in the data directory before a backup can be taken.
+    func recordedCommand(asStandby: Bool) async throws(BastionError) -> PostmasterCommand {
+        let command: PostmasterCommand = try await command(asStandby: asStandby)
+        try StandaloneSettings(input: input, layout: try layout()).updateOrDelete(startArguments: command.arguments)
+        return command
+    }
+
     /// With everything that only the command line carries.
     func command(asStandby: Bool) async throws(BastionError) -> PostmasterCommand {
         let control = asStandby ? await reader.controlData() : nil

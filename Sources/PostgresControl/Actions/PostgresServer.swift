@@ -87,7 +87,7 @@ package final class PostgresServer: Sendable {
         input.starts.begin()
         try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
         try PostmasterLock.disown("\(input.socketDirectory)/.s.PGSQL.\(input.port).lock", in: nil)
-        return try await worker.parameters.command(asStandby: asStandby)
+        return try await worker.parameters.recordedCommand(asStandby: asStandby)
     }
 
     /// The server that somebody else started, to be adopted. Its configuration is learnt before anything is written to it:

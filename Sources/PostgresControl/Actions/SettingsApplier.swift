@@ -232,7 +232,8 @@ actor SettingsApplier: ServerComponent {
 
     /// After the certificate was renewed. A server that does not run reads it when it starts.
     func readCertificateAgain() async throws(BastionError) {
-        guard DataDirectory.hasPostmaster(input.dataDirectory) else { return }
+        // Safety: a reload without the settings file would end synchronous replication.
+        guard DataDirectory.hasPostmaster(input.dataDirectory), DurableFiles.exists(input.settingsFile) else { return }
         try await query("SELECT pg_reload_conf()", "have the server read its new certificate")
     }
 }

@@ -2,7 +2,7 @@ import AccessRules
 import ClusterModel
 import Glibc
 
-/// Our marked parts of the operator's files: one line of `postgresql.conf`, one block each of `pg_hba.conf` and
+/// Our marked parts of the operator's files: the end of `postgresql.conf`, one block each of `pg_hba.conf` and
 /// `pg_ident.conf`. Everything else in them is left as it is.
 struct LocalConfiguration: Sendable {
     /// What the derived lines depend on. The rules are parsed, so included files and the machine's addresses count too.
@@ -35,7 +35,7 @@ struct LocalConfiguration: Sendable {
 
     /// Brings all files into the wanted form; files that are right already are not touched.
     func apply() throws(BastionError) {
-        try includeSettingsFile()
+        try IncludeLines(input: input, configFile: layout.configFile).write()
         guard input.managesHBA else { return }
         let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
         let present: AccessText = try files.operatorText()
@@ -49,23 +49,6 @@ struct LocalConfiguration: Sendable {
     /// Whether this server's files carry our parts already.
     var isInPlace: Bool {
         get throws(BastionError) { try DurableFiles.read(layout.configFile)?.contains(LocalConfiguration.includeMark) ?? false }
-    }
-
-    /// The settings file is the last thing PostgreSQL reads, so nothing in `postgresql.conf` overrides it.
-    private func includeSettingsFile() throws(BastionError) {
-        let old = try DurableFiles.read(layout.configFile) ?? ""
-        var lines = old.split(separator: "\n", omittingEmptySubsequences: false)[...]
-        lines = lines.filter { !$0.hasSuffix(LocalConfiguration.includeMark) }[...]
-        while lines.last?.isEmpty == true { lines.removeLast() }
-        let include = "include \(SettingsFile.quoted(input.settingsFile)) \(LocalConfiguration.includeMark)"
-        let new = (lines.map(String.init) + [include, ""]).joined(separator: "\n")
-        do {
-            try DurableFiles.update(new, at: layout.configFile, mode: Self.mode(of: layout.configFile))
-        } catch {
-            // The line may as well be written by whoever owns the file.
-            throw BastionError(
-                error.code, "could not write \"\(layout.configFile)\"", detail: error.detail, hint: "add this as its last line: \(include)")
-        }
     }
 
     private func write(block: [String], operatorText: String, to path: String) throws(BastionError) {

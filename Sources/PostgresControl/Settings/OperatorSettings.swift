@@ -41,7 +41,7 @@ enum OperatorSettings {
         guard depth > 0 else { return [] }
         let text: String
         do { text = try DurableFiles.read(file) ?? "" } catch { return [] }
-        return text.split(separator: "\n").flatMap { line -> [Entry] in
+        return text.split { $0 == "\n" || $0 == "\r\n" }.flatMap { line -> [Entry] in
             guard !line.hasSuffix(LocalConfiguration.includeMark), let (name, value) = pair(line) else { return [] }
             let own: [Entry] = names.contains(name) ? [Entry(name: name, value: value, file: file)] : []
             switch name {

@@ -106,6 +106,7 @@ package struct PatroniFiles: Sendable {
             try edit(file: layout.configFile) { AutoConfiguration.removing([Self.standbyNames], from: $0) }
         }
         try deleteLines(in: layout.configFile) { $0.hasSuffix(LocalConfiguration.includeMark) }
+        try DurableFiles.remove(input.standaloneFile)
         for (name, path) in accessFiles {
             if let original = try DurableFiles.read("\(savedDirectory)/\(name)") { try replace(file: path, with: original) }
         }

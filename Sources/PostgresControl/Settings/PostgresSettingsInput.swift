@@ -136,6 +136,7 @@ extension PostgresSettingsInput {
     /// The cluster was made from a backup, and nobody has decided about its archive yet.
     var restoredMark: String { ownDirectory + "/restored" }
     var savedConfiguration: String { ownDirectory + "/saved-configuration" }
+    var standaloneFile: String { dataDirectory + "/" + StandaloneSettings.fileName }
     var walDirectory: String { dataDirectory + "/pg_wal" }
     var standbySignal: String { dataDirectory + "/standby.signal" }
     func program(_ name: String) -> String { binDirectory + "/" + name }
