@@ -88,7 +88,9 @@ struct CopyMethodTests {
                 let failed = await new.adapter.perform(.initialize)
                 guard case .failed(let error) = failed else { throw BastionError(.failed, "a target in the future was reached") }
                 #expect(error.detail?.contains("recovery ended before configured recovery target was reached") == true, "\(error)")
-                #expect(error.hint?.contains("choose an earlier") == true)
+                // The way that keeps every commit comes first, and the other states its condition and its cost.
+                let advice = /pg_wal.*pg_switch_wal.*Only if no node has more WAL, choose an earlier.*discard every commit/
+                #expect(error.hint?.contains(advice) == true, "\(error)")
                 #expect(await new.adapter.facts().dataDirectory == .missing)
 
                 plan.target = .name("before")

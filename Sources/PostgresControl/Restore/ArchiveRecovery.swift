@@ -147,7 +147,9 @@ struct ArchiveRecovery: Sendable {
             }
         }
         if let gap = try await server.archive.findGap(followsLatest: settings.timeline == "latest") {
-            error.hint = "the WAL archive has a gap: \(gap); put the segment back, or choose an earlier target"
+            error.hint =
+                "the WAL archive has a gap: \(gap); put the segment back (a node may still have it in pg_wal), "
+                + "or choose an earlier target, which discards every later commit"
         }
         if directory == input.dataDirectory { error.hint?.append("; for an earlier target, restore the backup again") }
         throw error
@@ -171,8 +173,15 @@ struct ArchiveRecovery: Sendable {
     }
 
     private static let missingWALHint: String = "WAL from the time of the backup is missing: check restore_command, or use another backup"
+    /// Safety: the newest commits are in a segment that is not archived yet, so another target would discard commits that still exist.
+    private static let unreachedTargetHint: String = """
+        the archive ends before the target, but a node may still have the rest in pg_wal, so keep every old data directory. \
+        Archive that WAL and try again: on a running primary with `SELECT pg_switch_wal()`, otherwise as in \
+        "The target is not reached" of disaster-recovery.md. Only if no node has more WAL, choose an earlier recovery target, \
+        or `latest`: both discard every commit that is not archived
+        """
     private static let hints: KeyValuePairs<String, String> = [
-        "recovery ended before": "the archive has no commit after the target: choose an earlier recovery target, or `latest`",
+        "recovery ended before": unreachedTargetHint,
         "before consistent recovery point":
             "the backup is newer than the target: restore an older one (postgresql.bootstrap.backup), or correct the target",
         "could not locate": missingWALHint, "WAL ends before": missingWALHint,
