@@ -11,6 +11,8 @@ package struct RecoveredPoint: Sendable, Codable, Hashable {
     package var target: String
     /// The number of WAL segments that came from the archive.
     package var archivedSegments: Int
+    /// The number of those that the archive lacked, and that came from a former data directory.
+    package var localSegments: Int?
 
     package init(lsn: LSN, timeline: TimelineID, target: String, archivedSegments: Int) {
         self.lsn = lsn
@@ -21,8 +23,10 @@ package struct RecoveredPoint: Sendable, Codable, Hashable {
 
     package var summary: String {
         let commit = lastCommitAt.map { "last commit at \($0)" } ?? "no commit replayed"
-        let segments = archivedSegments == 0 ? "NO WAL" : "\(archivedSegments) WAL segment\(archivedSegments == 1 ? "" : "s")"
-        return "recovered to LSN \(lsn) on timeline \(timeline), \(commit) (target \(target), \(segments) from the archive)"
+        let segments =
+            archivedSegments == 0 && localSegments == nil ? "NO WAL" : "\(archivedSegments) WAL segment\(archivedSegments == 1 ? "" : "s")"
+        let local = localSegments.map { ", \($0) from the former data directory" } ?? ""
+        return "recovered to LSN \(lsn) on timeline \(timeline), \(commit) (target \(target), \(segments) from the archive\(local))"
     }
 }
 

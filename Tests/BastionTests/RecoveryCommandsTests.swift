@@ -193,10 +193,13 @@ import Testing
             $0.dir = elsewhere
             $0.assumeDead = true
         }
-        #expect(all.next.filter { $0.contains("peer add") } == ["pgbastion peer add node2 127.0.0.2"])
+        #expect(
+            all.next.filter { $0.contains("rejoin") }.map { $0.split(separator: " -c ")[0] } == [
+                "if node2 survived: pgbastion node rejoin node2 127.0.0.2"
+            ])
         let voters = ("voters", JSONValue.array([.string("node1")]))
         let made = try await step("restore.bootstrap", [dir, ("node", .string("node1")), voters, ("force", .bool(true))])
-        #expect(made["next"]?.elements?.contains { $0.string?.contains("peer add") == true } == false, "\(made)")
+        #expect(made["next"]?.elements?.contains { $0.string?.contains("rejoin") == true } == false, "\(made)")
         let undone = try await step("restore.undo")
         let (restored, put) = (RecoveryOperations.outputs(of: "restore.bootstrap"), RecoveryOperations.outputs(of: "restore.undo"))
         for name in restored { #expect(made[name]?.isNull == false, "\(name)") }

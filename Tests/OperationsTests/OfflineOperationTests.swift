@@ -19,6 +19,8 @@ import Testing
                 == parameters(RecoveryOperations.restore, RecoveryOperations.restoreBootstrap, RecoveryOperations.restoreUndo))
         #expect(fields(RecoverInput.self) == parameters(RecoveryOperations.raftRecover))
         #expect(fields(ResetInput.self) == parameters(RecoveryOperations.nodeReset))
+        #expect(fields(ArchivePushInput.self) == parameters(ArchiveOperations.push))
+        #expect(fields(SetAsideInput.self) == parameters(ArchiveOperations.setAside))
         #expect(fields(ConfigInitInput.self) == parameters(RecoveryOperations.configInit))
         #expect(fields(MigratePatroniInput.self) == parameters(MigrationOperations.patroni))
         #expect(fields(BackupSetupInput.self) == parameters(DataBackupOperations.setup))

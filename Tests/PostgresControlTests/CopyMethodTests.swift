@@ -89,7 +89,8 @@ struct CopyMethodTests {
                 guard case .failed(let error) = failed else { throw BastionError(.failed, "a target in the future was reached") }
                 #expect(error.detail?.contains("recovery ended before configured recovery target was reached") == true, "\(error)")
                 // The way that keeps every commit comes first, and the other states its condition and its cost.
-                let advice = /pg_wal.*pg_switch_wal.*Only if no node has more WAL, choose an earlier.*discard every commit/
+                let advice = /pg_wal.*pgbastion archive push.*Only if no node has more WAL.*an earlier one.*discards every commit/
+                #expect(error.code == .notFound && error.detail?.contains("redo done at") == true, "\(error)")
                 #expect(error.hint?.contains(advice) == true, "\(error)")
                 #expect(await new.adapter.facts().dataDirectory == .missing)
 
@@ -190,7 +191,7 @@ struct CopyMethodTests {
 }
 
 /// A folder that takes the WAL of one server, and a copy of its data.
-private struct Archive {
+struct Archive {
     let node: TestNode
     var folder: String { node.server.socketDirectory }
     var archiveCommand: String { "test ! -f \(folder)/wal/%f && cp %p \(folder)/wal/%f" }

@@ -115,16 +115,22 @@ def test_cluster_state_is_lost(lab):
     lab.wait_healthy(nodes)
 
 
-def test_point_in_time_recovery(lab):
+def point_in_time_recovery(lab, part):
+    """The target is in the primary's current WAL segment."""
     nodes = archiving_cluster(lab, 3)
+    lab.enable_ssh()
     lab.write(10)
     nodes[0].sql("SELECT pg_create_restore_point('before_migration')")
     mistake = lab.write(10)
-    archive_wal(nodes[0])
-    lab.reported_lost(mistake, lab.follow(PAGE, "Point-in-time recovery"), "up to name=before_migration")
+    lab.reported_lost(mistake, lab.follow(PAGE, "Point-in-time recovery", part=part), "target name=before_migration")
     lab.wait_healthy(nodes)
     expect(not any(lab.rows(node) & mistake for node in nodes), "rows after the target are back")
     archive_wal(nodes[0])
+    return nodes
+
+
+def test_point_in_time_recovery_by_hand(lab):
+    point_in_time_recovery(lab, slice(1, None))
 
 
 def test_older_metadata_and_corrupted_primary(lab):

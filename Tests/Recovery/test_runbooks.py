@@ -5,7 +5,7 @@ import time
 from Lab import expect, short, wait
 from offsite_cluster import CONFIGURATION, PGBACKREST, archive_wal, archiving_cluster, destroy
 from runbook_runs import last_run, report, run_attended, run_unattended, run_until_held
-from test_procedures import lose_majority, lose_state
+from test_procedures import lose_majority, lose_state, point_in_time_recovery
 
 HBA = "/var/lib/postgresql/15/main/pg_hba.conf"
 SECRETS = "/var/lib/pgbastion/postgresql/secrets.json"
@@ -218,6 +218,11 @@ def test_restore_point_in_time(lab):
     run_attended(nodes[0], f"restore-point-in-time -p at={moment} -p nodes=node1,node2,node3 --ssh")
     lab.wait_healthy(nodes)
     expect("mistake" not in nodes[1].run("pgbastion token list"), "the change after the backup is still there")
+
+
+def test_pitr(lab):
+    nodes = point_in_time_recovery(lab, slice(1))
+    expect(report(nodes[0], "pitr") == 0, "pitr had a manual step")
 
 
 def test_restore_from_backup(lab):

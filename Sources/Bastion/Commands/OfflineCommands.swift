@@ -63,6 +63,20 @@ package struct OfflineCommands: Sendable {
             } run: { () throws(BastionError) in
                 try await task.run()
             }
+        case ArchiveOperations.push.name:
+            let wanted = try JSONText.decode(ArchivePushInput.self, from: input)
+            return Work { () throws(BastionError) in
+                throw BastionError(.usage, "archive push has no dry run")
+            } run: { () throws(BastionError) in
+                try await LocalData(configurationPath: configurationPath, note: note).push(wanted)
+            }
+        case ArchiveOperations.setAside.name:
+            let wanted = try JSONText.decode(SetAsideInput.self, from: input)
+            return Work { () throws(BastionError) in
+                try LocalData(configurationPath: configurationPath, note: note).planSetAside(wanted)
+            } run: { () throws(BastionError) in
+                try await LocalData(configurationPath: configurationPath, note: note).setAside(wanted)
+            }
         case MigrationOperations.patroni.name:
             let task = PatroniImport(
                 input: try JSONText.decode(MigratePatroniInput.self, from: input), configurationPath: configurationPath)

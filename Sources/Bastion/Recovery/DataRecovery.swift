@@ -45,7 +45,8 @@ struct DataRecovery: Sendable {
             guard input.selectsPoint else { return nil }
             throw refusal(
                 .preconditionFailed, "data_exists", "cannot restore the data: \"\(directory)\" is not empty",
-                hint: "stop PostgreSQL and move the directory away; after a restore that was not started, run `pgbastion restore --undo`")
+                hint: "`pgbastion postgres set-aside` stops PostgreSQL and keeps the data; "
+                    + "after a restore that was not started, run `pgbastion restore --undo`")
         }
         if let bootstrap = configuration.postgresql?.bootstrap, bootstrap.target != .latest, input.target == nil {
             throw refusal(

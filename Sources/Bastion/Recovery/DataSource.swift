@@ -44,7 +44,7 @@ struct DataSource {
     }
 
     /// The counterpart of a plain `pgbackrest ... archive-push %p`, with the same stanza, configuration file and repository.
-    private var archivingMethod: CopyMethod? {
+    var archivingMethod: CopyMethod? {
         let words = (settings["archive_command"] ?? "").replacing("--stanza ", with: "--stanza=").split(separator: " ").map(String.init)
         let location = words.filter { $0.hasPrefix("--config") || $0.hasPrefix("--repo") }
         guard let program = words.first, program.split(separator: "/").last == "pgbackrest", words.contains("archive-push"),

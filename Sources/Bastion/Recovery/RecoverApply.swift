@@ -76,7 +76,6 @@ package struct RecoverApply: Sendable {
             clusterID: made.clusterID, parentID: former.cluster?.id, epoch: made.state.cluster?.epoch ?? 1, movedTo: made.movedTo,
             cancelledDirectives: former.directives.filter(\.isOpen).map { "\($0.id)" }, droppedMembers: others.map(\.name),
             claimedPrimary: former.primary?.node, warnings: warnings,
-            next: RecoveryText.next(
-                node: site.node, claimed: former.primary?.node, others: others, ownPort: site.configuration.raft.bindPort.number))
+            next: RecoveryText.next(site, others: others))
     }
 }

@@ -52,6 +52,8 @@ package struct RecoverPlan: Sendable {
     /// Why it cannot be said that the silent ones are gone.
     package var doubts: [String]
     package var uncommitted: Int
+    /// The reports of the other survivors, as they were named.
+    package var files: [String] = []
 
     package var voters: [String] { own.voters }
     var majority: Int { voters.count / 2 + 1 }
@@ -96,7 +98,7 @@ package struct RecoverPlan: Sendable {
             own: own, survivors: survivors.sorted { $0.name < $1.name }, answering: ours.map(\.name).sorted(),
             hasLeader: answers.contains { $0.belongs(to: directory.clusterID) && $0.hasLeader },
             silent: own.voters.filter { name in name != own.name && !ours.contains { $0.name == name } }, doubts: survey.doubts,
-            uncommitted: directory.uncommittedEntries)
+            uncommitted: directory.uncommittedEntries, files: files)
     }
 
     static func open(_ site: RecoverySite) throws(BastionError) -> StoppedDirectory {

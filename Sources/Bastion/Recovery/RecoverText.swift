@@ -51,11 +51,10 @@ enum RecoverText {
 
     private static func commands(_ plan: RecoverPlan) -> [String] {
         guard plan.isQuorumLost else { return [] }
-        let others = plan.survivors.map(\.name).filter { $0 != plan.own.name }
-        let files = others.map { " --with \($0).json" }.joined()
+        let files = plan.applyOn.name == plan.own.name ? plan.files.map { " --with " + RecoveryText.shellWord($0) }.joined() : ""
         return [
-            "pgbastion raft recover --apply\(plan.applyOn.name == plan.own.name ? files : "")", "systemctl start pgbastion",
-            "pgbastion resume --accept-primary \(plan.newestData?.name ?? "NODE")",
+            "pgbastion raft recover --apply\(files)", "systemctl start pgbastion",
+            "pgbastion resume --accept-primary \(plan.applyOn.name) --prefer-newest",
         ]
     }
 

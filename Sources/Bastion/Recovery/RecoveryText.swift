@@ -15,24 +15,39 @@ enum RecoveryText {
     }
 
     /// What is to be done after the directory is in its place, as commands.
-    static func next(node: NodeName, claimed: NodeName?, others: [NodeRecord], ownPort: Int) -> [String] {
+    static func next(_ site: RecoverySite, others: [NodeRecord]) -> [String] {
+        let option = configurationOption(site)
         // Safety: only members can be compared, so survivors join before a primary is accepted.
-        var list = ["systemctl start pgbastion"]
-        if !others.isEmpty {
-            list.append("on the other survivors: systemctl stop pgbastion; pgbastion node reset; systemctl start pgbastion")
-        }
-        list += others.map { "pgbastion peer add \($0.name) \(address($0, ownPort))" }
-        return list + ["pgbastion resume --accept-primary \(claimed == node || others.isEmpty ? node.rawValue : "NODE")"]
+        let accept = "pgbastion resume --accept-primary \(site.node)\(others.isEmpty ? "" : " --prefer-newest")\(option)"
+        return [option.isEmpty ? "systemctl start pgbastion" : "pgbastion serve\(option)"]
+            + rejoin(others, site: site, setsDataAside: false) + [accept]
+    }
+
+    /// A member that is lost for good needs neither command.
+    private static func rejoin(_ others: [NodeRecord], site: RecoverySite, setsDataAside: Bool) -> [String] {
+        guard !others.isEmpty else { return [] }
+        let (port, aside) = (site.configuration.raft.bindPort.number, setsDataAside ? "pgbastion postgres set-aside; " : "")
+        return ["on the other survivors: systemctl stop pgbastion; \(aside)pgbastion node reset; systemctl start pgbastion"]
+            + others.map {
+                "if \($0.name) survived: pgbastion node rejoin \($0.name) \(shellWord(address($0, port)))\(configurationOption(site))"
+            }
+    }
+
+    private static func configurationOption(_ site: RecoverySite) -> String {
+        let path = TypedPath.absolute(site.configurationPath)
+        return path == NodeConfiguration.defaultPath ? "" : " -c \(shellWord(path))"
     }
 
     /// The same for a machine whose configuration or data came from a backup.
-    static func nextAfterRebuild(_ site: RecoverySite, input: RestoreInput) -> [String] {
-        let path = TypedPath.absolute(site.configurationPath)
-        let option = path == NodeConfiguration.defaultPath ? "" : " -c \(path)"
-        let list = [
-            option.isEmpty ? "systemctl enable --now pgbastion" : "pgbastion serve\(option)",
-            "pgbastion resume --accept-primary \(site.node)\(option)",
-        ]
+    ///
+    /// - Parameter others: They follow only a recovery to a chosen point. Otherwise a survivor may have newer commits than the archive.
+    static func nextAfterRebuild(_ site: RecoverySite, input: RestoreInput, others: [NodeRecord]) -> [String] {
+        let option = configurationOption(site)
+        let list =
+            [
+                option.isEmpty ? "systemctl enable --now pgbastion" : "pgbastion serve\(option)",
+                "pgbastion resume --accept-primary \(site.node)\(option)",
+            ] + rejoin(input.selectsPoint ? others : [], site: site, setsDataAside: true)
         guard let token = site.configuration.api.authTokenFile else { return list }
         let (host, port) = (site.configuration.node.address.text, site.configuration.raft.bindPort.number)
         let member = port == 8300 ? host : MemberProbe.Address(name: nil, host: host, port: port).description
@@ -44,7 +59,7 @@ enum RecoveryText {
         ]
     }
 
-    private static func shellWord(_ text: String) -> String {
+    static func shellWord(_ text: String) -> String {
         text.allSatisfy { $0.isLetter || $0.isNumber || "@:/._-".contains($0) } ? text : "'\(text.replacing("'", with: "'\\''"))'"
     }
 

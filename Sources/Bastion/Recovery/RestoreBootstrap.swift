@@ -85,9 +85,8 @@ package struct RestoreBootstrap: Sendable {
             toolFiles: isRebuilt ? source.files.pgBackRestFiles.filter { !$0.exists } : [],
             siteFiles: runbooks.filter { !$0.exists } + node.files,
             next: isRebuilt && !hasData
-                ? RecoveryText.nextAfterRebuild(site, input: input)
-                : RecoveryText.next(
-                    node: site.node, claimed: source.state.primary?.node, others: others, ownPort: configuration.raft.bindPort.number))
+                ? RecoveryText.nextAfterRebuild(site, input: input, others: others)
+                : RecoveryText.next(site, others: others))
     }
 
     /// The archive is of this cluster, and knows this node, which is the one that was meant.

@@ -85,8 +85,12 @@ final class LiveWorld: RunWorld {
             let invocation = SurvivorReports(directory: folder.path).adding(to: request.invocation)
             let local = await means.local.result(of: invocation, node: means.hands?.localNode)
             // The other local operations print advice for an operator who works without a runbook.
-            if case .success(let output) = local, !request.isMutating || request.invocation.operation.hasPrefix("backup.") {
-                show(text: output.text, of: request)
+            if case .success(let output) = local {
+                let hasAdvice = request.isMutating && !["backup.", "archive.", "postgres."].contains { invocation.operation.hasPrefix($0) }
+                let lines = output.text.split(separator: "\n").filter { !hasAdvice || $0.hasPrefix("data: ") }
+                if !lines.isEmpty { show(text: lines.joined(separator: "\n"), of: request) }
+                // The lock ended with the cluster that was replaced; the next change takes the new cluster's.
+                if invocation.operation == RecoveryOperations.restoreBootstrap.name { fencing = nil }
             }
             result = local.map(\.data)
         } else if !request.isMutating {

@@ -116,7 +116,7 @@ enum CommandSection: String, CaseIterable {
                 "logs", "metrics",
             ]
         ),
-        (.consensus, ["raft"]), (.postgres, ["postgres", "standby", "pgconfig"]), (.backup, ["backup", "restore"]),
+        (.consensus, ["raft"]), (.postgres, ["postgres", "standby", "pgconfig"]), (.backup, ["backup", "restore", "archive"]),
         (.runbooks, ["runbook", "op", "state", "audit"]),
     ]
 

@@ -11,7 +11,7 @@ extension OperationDefinition {
         ] + BackupOperations.definitions + [DataBackupOperations.setup] + runbookFileCommands + runbookRunCommands + contextCommands
         + alertCommands
         + [RecoveryOperations.restore, RecoveryOperations.raftRecover, RecoveryOperations.nodeReset, supportBundle]
-        + MigrationOperations.commands
+        + ArchiveOperations.commands + MigrationOperations.commands
 
     package static let serve = OperationDefinition.local(
         "serve", "run the daemon in the foreground",

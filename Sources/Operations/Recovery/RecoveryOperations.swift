@@ -4,10 +4,10 @@ import ClusterModel
 /// where they are typed, as commands and as steps of runbooks.
 package enum RecoveryOperations {
     /// As commands.
-    package static let commands = [restore, raftRecover, nodeReset, configInit]
+    package static let commands = [restore, raftRecover, nodeReset, configInit] + ArchiveOperations.commands
 
     /// As steps of runbooks: what an option of `restore` does is an operation of its own.
-    package static let steps = [restoreBootstrap, restoreUndo, raftRecover, nodeReset, configInit]
+    package static let steps = [restoreBootstrap, restoreUndo, raftRecover, nodeReset, configInit] + ArchiveOperations.commands
 
     /// Fields of `data` that steps may use; some are there only with some arguments.
     package static func outputs(of name: String) -> [String] {
@@ -18,6 +18,8 @@ package enum RecoveryOperations {
         case raftRecover.name: ["apply_on", "commands", "drop_voters", "newest_data", "nodes", "quorum_lost"] + made
         case nodeReset.name: ["moved_to", "node", "purged"]
         case configInit.name: ["next", "path", "token_file"]
+        case ArchiveOperations.push.name: ["archived", "data_dir", "left", "lsn", "timeline", "verified"]
+        case ArchiveOperations.setAside.name: ["moved_to"]
         default: []
         }
     }

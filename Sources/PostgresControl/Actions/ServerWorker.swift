@@ -15,7 +15,7 @@ actor ServerWorker: ServerComponent {
     let applier: SettingsApplier
     private let promotion: PromotionPreparer
     private let initializer: DataInitializer
-    private let archiver: WALArchiver
+    let archiver: WALArchiver
     private let rewinder: Rewinder
     private let reseeder: Reseeder
     private let upgrader: Upgrader

@@ -119,7 +119,7 @@ actor WALArchiver: ServerComponent {
             files: try DurableFiles.list(directory) ?? [], statusFiles: try DurableFiles.list(directory + "/archive_status") ?? [])
     }
 
-    private func policy() async throws(BastionError) -> ArchivePolicy {
+    func policy() async throws(BastionError) -> ArchivePolicy {
         let layout: ConfigurationLayout = try layout()
         let mode: String = try await configured("archive_mode", layout)
         guard mode != "off" else { return ArchivePolicy(mode: mode, command: "", library: "") }

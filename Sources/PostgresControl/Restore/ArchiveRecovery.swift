@@ -16,6 +16,8 @@ struct ArchiveRecovery: Sendable {
     let reporter: JobReporter
     var isScratch: Bool = false
     var query: Query?
+    /// WAL that is used if the archive lacks it. A drill has none: it tests the archive.
+    var setAside: SetAsideWAL = SetAsideWAL()
 
     /// Limit: server restarts for raised parameters, and for an archive that grows meanwhile.
     private static let maximumRuns: Int = 20
@@ -58,6 +60,7 @@ struct ArchiveRecovery: Sendable {
         let script = FetchScript(
             restoreCommand: settings.restoreCommand ?? "false", segmentBytes: try await control().segmentBytes, major: major,
             binDirectory: input.binDirectory, allowsNewTablespaces: !isScratch)
+        try setAside.link(in: work, segmentBytes: script.segmentBytes)
         return RecoveryServer(
             input: own, programs: ProgramRunner(binDirectory: input.binDirectory, environment: environment),
             archive: try WALArchive(script: script, workDirectory: work, dataDirectory: directory, environment: environment),
@@ -75,9 +78,14 @@ struct ArchiveRecovery: Sendable {
 
         let control = try await control()
         let lsn = end.lsn ?? control.file.minimumRecoveryLSN
+        let local = try setAside.used(in: server.input.socketDirectory, segmentBytes: control.segmentBytes)
+        try requireEvidence(lsn: lsn, segments: segments, server: server, control: control)
+        try setAside.queueForArchive(local, end: lsn, segmentBytes: control.segmentBytes, input: input)
+        segments.subtract(local.map(\.number))
         let timeline = try TimelineLookup(directory: directory + "/pg_wal", segmentBytes: control.segmentBytes)
             .timeline(at: lsn, reached: max(control.file.timeline, control.file.minimumRecoveryTimeline))
         var point = RecoveredPoint(lsn: lsn, timeline: timeline, target: settings.targetText, archivedSegments: segments.count)
+        point.localSegments = local.isEmpty ? nil : local.count
         point.lastCommitAt = end.lastCommitAt
         point.backupStartedAt = try backupStart()
         // `ConfigurationLayout` finds the operator's configuration through this file.
@@ -86,6 +94,17 @@ struct ArchiveRecovery: Sendable {
         try DurableFiles.remove(signal)
         try AutoConfiguration.delete(RecoverySettings.names, in: directory)
         return (point, end.rows)
+    }
+
+    /// Success needs a position, and for `latest` a sign that `restore_command` reads the archive of this backup.
+    private func requireEvidence(lsn: LSN, segments: Set<UInt64>, server: RecoveryServer, control: ControlData) throws(BastionError) {
+        let segment = try server.archive.requests().first?.segment.name(segmentBytes: control.segmentBytes)
+        guard lsn > .zero else { throw failure.inconsistent(segment: segment) }
+        // What an operator restored into a member continues by streaming, and a cold copy may precede all archived WAL.
+        guard !failure.isInPlace, settings.target == nil, settings.restoreCommand != nil, segments.isEmpty,
+            DurableFiles.exists(directory + "/backup_label.old")
+        else { return }
+        throw failure.emptyArchive(lsn: lsn, segment: segment)
     }
 
     /// A gap counts only if a second run stops at the same place: a live cluster may have archived more in between.
@@ -99,13 +118,7 @@ struct ArchiveRecovery: Sendable {
                 continue
             }
             let consistent = try await control().file.minimumRecoveryLSN
-            let lsn = end.lsn ?? consistent
-            throw BastionError(
-                .corrupt, "could not recover the backup completely: the WAL archive has a gap",
-                detail: "\(gap); recovery stopped at LSN \(lsn)" + (end.lastCommitAt.map { ", last commit at \($0)" } ?? ""),
-                hint: "put the segment back, or accept the loss of everything later with "
-                    + (directory == input.dataDirectory
-                        ? "recovery_target_lsn = '\(lsn)' in postgresql.auto.conf" : "the recovery target lsn=\(lsn)"))
+            throw failure.gap(gap, lsn: end.lsn ?? consistent, lastCommitAt: end.lastCommitAt)
         }
         return end
     }
@@ -117,17 +130,16 @@ struct ArchiveRecovery: Sendable {
             if log.lines.contains(where: { $0.contains(RecoveryServer.parameterChange) || $0.contains("insufficient parameter") }) {
                 continue
             }
-            guard let end, log.succeeded else { throw explain(log) }
+            guard let end, log.succeeded else { throw failure.explain(log) }
             if end.lsn != nil { return end }
-            guard try await control().awaitsBackupEnd else {
+            // PostgreSQL renames the label when it has read the backup's checkpoint.
+            guard try await control().awaitsBackupEnd || DurableFiles.exists(directory + "/backup_label") else {
                 // Consistent, but open subtransactions keep a hot standby closed.
                 if query == nil { return end }
                 return try await promoteAtEnd(server)
             }
             let name = try server.archive.requests().last?.segment.name(segmentBytes: try await control().segmentBytes)
-            throw BastionError(
-                .corrupt, "could not recover the backup: WAL ends before the end of the backup",
-                detail: name.map { "segment \($0) is missing or damaged" }, hint: ArchiveRecovery.missingWALHint)
+            throw failure.inconsistent(segment: name)
         }
         throw BastionError(.failed, "could not recover the backup: its WAL raises settings too often", hint: "use a newer backup")
     }
@@ -136,8 +148,7 @@ struct ArchiveRecovery: Sendable {
         let (end, log) = try await server.run(settings, control: try await control(), promotes: true)
         segments.formUnion(try server.archive.requests().filter(\.isRestored).map(\.segment.number))
         if let end, log.succeeded { return end }
-        var error = explain(log)
-        guard log.lines.contains(where: { $0.contains("recovery ended before") }) else { throw error }
+        guard log.lines.contains(where: { $0.contains("recovery ended before") }) else { throw failure.explain(log) }
         if let target = settings.target, target.name == "recovery_target_lsn", let wanted = LSN(target.value) {
             // PostgreSQL needs a record behind the target, so it never reaches the very end of the available WAL.
             let end = try await replayAsStandby(server, &segments)
@@ -146,22 +157,17 @@ struct ArchiveRecovery: Sendable {
                 return end
             }
         }
-        if let gap = try await server.archive.findGap(followsLatest: settings.timeline == "latest") {
-            error.hint =
-                "the WAL archive has a gap: \(gap); put the segment back (a node may still have it in pg_wal), "
-                + "or choose an earlier target, which discards every later commit"
-        }
-        if directory == input.dataDirectory { error.hint?.append("; for an earlier target, restore the backup again") }
-        throw error
+        throw failure.unreachedTarget(log, gap: try await server.archive.findGap(followsLatest: settings.timeline == "latest"))
     }
 
     @discardableResult
     private func promoteAtEnd(_ server: RecoveryServer) async throws(BastionError) -> RecoveryServer.End {
         let (end, log) = try await server.run(withoutTarget, control: try await control(), promotes: true)
-        guard let end, log.succeeded else { throw explain(log) }
+        guard let end, log.succeeded else { throw failure.explain(log) }
         return end
     }
 
+    private var failure: RecoveryFailure { RecoveryFailure(settings: settings, isInPlace: directory == input.dataDirectory) }
     private var withoutTarget: RecoverySettings { RecoverySettings(timeline: settings.timeline) }
 
     private func control() async throws(BastionError) -> ControlData { try await ControlData(directory: directory, input: input) }
@@ -170,34 +176,5 @@ struct ArchiveRecovery: Sendable {
         let label = try DurableFiles.read(directory + "/backup_label.old") ?? ""
         return label.firstMatch(of: /START TIME: (\S+ \S+) (?:UTC|GMT|([+-]\d+))/)
             .flatMap { TypedTime.milliseconds("\($0.1)\($0.2 ?? "")") }.map { WallTime.text(milliseconds: $0) }
-    }
-
-    private static let missingWALHint: String = "WAL from the time of the backup is missing: check restore_command, or use another backup"
-    /// Safety: the newest commits are in a segment that is not archived yet, so another target would discard commits that still exist.
-    private static let unreachedTargetHint: String = """
-        the archive ends before the target, but a node may still have the rest in pg_wal, so keep every old data directory. \
-        Archive that WAL and try again: on a running primary with `SELECT pg_switch_wal()`, otherwise as in \
-        "The target is not reached" of disaster-recovery.md. Only if no node has more WAL, choose an earlier recovery target, \
-        or `latest`: both discard every commit that is not archived
-        """
-    private static let hints: KeyValuePairs<String, String> = [
-        "recovery ended before": unreachedTargetHint,
-        "before consistent recovery point":
-            "the backup is newer than the target: restore an older one (postgresql.bootstrap.backup), or correct the target",
-        "could not locate": missingWALHint, "WAL ends before": missingWALHint,
-        "timeline": "the backup is not on that timeline: set recovery_target_timeline to `current`, or use another backup",
-        "could not access file": "install the libraries that shared_preload_libraries names",
-        "incompatible with server": "set postgresql.bin_dir to the PostgreSQL version of the backup",
-    ]
-
-    /// PostgreSQL's own reason, and what to do about it.
-    private func explain(_ log: ProgramResult) -> BastionError {
-        let marks = ["FATAL:", "PANIC:", "DETAIL:", "last completed transaction", "invalid value", "unrecognized", "syntax error"]
-        let reasons = log.lines.filter { line in marks.contains { line.contains($0) } && !line.contains("terminating connection") }
-        let detail = (reasons.isEmpty ? log.lines + [log.status] : reasons).suffix(4).joined(separator: "; ")
-        return BastionError(
-            .failed, "could not recover the backup to \(settings.targetText)", detail: detail,
-            hint: ArchiveRecovery.hints.first { detail.contains($0.key) }?.value ?? "correct what PostgreSQL reports, or use another backup"
-        )
     }
 }

@@ -22,13 +22,18 @@ package struct DataRestore: Sendable {
 
     package static func hasData(_ directory: String) -> Bool { DataDirectory.state(directory) == .present }
 
+    /// The process of the server that runs in `directory`. A stale `postmaster.pid` names none.
+    package static func postmaster(of directory: String) -> Int32? { DataDirectory.postmasterPID(directory) }
+
     /// Quarantines the data directory of a stopped server with its tablespaces, and returns the new path.
-    package static func moveAside(_ input: PostgresSettingsInput, user: String) async throws(BastionError) -> String {
+    package static func moveAside(_ input: PostgresSettingsInput, user: String, keepSeconds: UInt64? = nil) async throws(BastionError)
+        -> String
+    {
         let wasRoot = try switchUser(to: user, owning: [])
         defer { if wasRoot { pgb_resume_root() } }
         try await PostgresServer(input).worker.requireStopped()
         try DurableFiles.remove(input.recoveredPointFile)
-        return try Quarantine(input).admitDataDirectory()
+        return try Quarantine(input).admitDataDirectory(keepSeconds: keepSeconds)
     }
 
     /// Fills the missing or empty data directory and leaves it shut down. After a failure it is as empty as before.
@@ -87,7 +92,9 @@ package struct DataRestore: Sendable {
             if let wal = staged.walDirectory { try tool.moveWAL(to: wal) }
             // PostgreSQL syncs an online backup itself when it starts.
             if !DurableFiles.exists(staged.path + "/backup_label") { try tool.flush() }
-            let point = try await ArchiveRecovery(input: input, directory: staged.path, settings: settings, reporter: reporter).run().point
+            var recovery = ArchiveRecovery(input: input, directory: staged.path, settings: settings, reporter: reporter)
+            recovery.setAside = try await SetAsideWAL(input, control: try await ControlData(directory: staged.path, input: input))
+            let point = try await recovery.run().point
             for place in places { try settle(place, tool: tool, reporter: reporter) }
             try AutoConfiguration.delete(["recovery_min_apply_delay"], in: staged.path)
             if !keepsArchiving { try disableArchiving(in: staged.path) }
@@ -197,7 +204,7 @@ package struct DataRestore: Sendable {
     }
 
     /// As root: creates the directories for `user`, switches to that user and returns true.
-    private static func switchUser(to user: String, owning directories: [String]) throws(BastionError) -> Bool {
+    static func switchUser(to user: String, owning directories: [String]) throws(BastionError) -> Bool {
         guard geteuid() == 0 else { return false }
         guard let entry = getpwnam(user)?.pointee else {
             throw BastionError(.invalidConfiguration, "cannot restore as user \"\(user)\": no such user", hint: "install PostgreSQL first")

@@ -13,11 +13,22 @@ struct FetchScript: Sendable {
     /// false: replay must not create a tablespace, because it would lie outside a scratch directory.
     var allowsNewTablespaces: Bool
 
+    /// Links to segments that recovery takes if the archive lacks them, and the log of those that it took.
+    static let localDirectory: String = "local"
+    static let localLog: String = "local-requests"
+
     var text: String {
         #"""
         work=${0%/*}
         fail() { printf '%s\n' "$2" >"$work/$1"; exit 255; }
         said() { grep -Eqi "$1" "$work/output"; }
+        # After a miss PostgreSQL asks for the segment of the parent timeline, whose local copy may continue past the fork.
+        take_local() {
+            [ -n "$3" ] && [ -e "$work/\#(FetchScript.localDirectory)/$1" ] || return
+            ! grep -s "^.\{8\}${1#????????} missing" "$work/requests" | grep -qv "^$1" || return
+            cp "$work/\#(FetchScript.localDirectory)/$1" "$2" 2>"$work/output" || fail archive-error "$1: $(cat "$work/output")"
+            echo "$1" >>"$work/\#(FetchScript.localLog)"
+        }
         # A recovery server must not outlive the process that waits for it.
         [ -d /proc/\#(getpid()) ] || exit 255
         for attempt in 1 2 3; do
@@ -27,15 +38,21 @@ struct FetchScript: Sendable {
             [ $status != 0 ] || [ -s "$2" ] || status=1
             [ $status != 0 ] || break
             rm -f "$2"
-            if \#(missingCondition); then echo "$1 missing" >>"$work/requests"; exit 1; fi
-            [ $attempt != 3 ] || fail archive-error "$1: exit status $status: $(grep -v INFO: "$work/output" | tail -n 4)"
+            if \#(missingCondition); then
+                take_local "$@" && break
+                echo "$1 missing" >>"$work/requests"
+                exit 1
+            fi
+            kind=error
+            ! said '\#(FetchScript.damageMessages)' || kind=damage
+            [ $attempt != 3 ] || fail archive-$kind "$1: exit status $status: $(grep -v INFO: "$work/output" | tail -n 4)"
             sleep 1
         done
         # PostgreSQL would follow a placeholder as the latest timeline. Those below a real history file are in pg_wal.
         case $1 in *.history) [ -z "$3" ] || grep -q '^[[:space:]]*[^#[:space:]]' "$2" || { rm -f "$2"; exit 1; } ;; esac
         [ ${#1} = 24 ] && [ -n "$3" ] || exit 0
         size=$(wc -c <"$2")
-        [ "$size" = \#(segmentBytes) ] || fail archive-error "$1 has $size bytes instead of \#(segmentBytes)"
+        [ "$size" = \#(segmentBytes) ] || fail archive-damage "$1 has $size bytes instead of \#(segmentBytes)"
         # Replay of CREATE TABLESPACE writes to the original location, whatever is there.
         ln -sf "$PWD/$2" "$work/$1"
         \#(ArchiveCommand.quoted(binDirectory + "/pg_waldump")) -r Tablespace "$work/$1" 2>/dev/null |
@@ -50,6 +67,10 @@ struct FetchScript: Sendable {
 
         """#
     }
+
+    /// What tools say of a file that they could read, but that is damaged.
+    private static let damageMessages: String =
+        "crc error|is corrupt|invalid compressed|not in gzip format|ChecksumError|(lz4|zlib|zst|bz2).* error|unexpected eof in compressed"
 
     /// One shell word: the command with the script's arguments in place of PostgreSQL's escapes.
     private var expandedCommand: String {

@@ -37,11 +37,20 @@ struct WALArchive: Sendable {
 
     /// Throws the reason for which the script aborted recovery, if it did.
     func checkErrors() throws(BastionError) {
-        if let reason = try DurableFiles.read(workDirectory + "/archive-error") {
+        func reason(_ file: String) throws(BastionError) -> String? {
+            try DurableFiles.read(workDirectory + "/" + file)
+                .map { Redactor().redact(text: $0).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+        }
+        if let reason = try reason("archive-damage") {
             throw BastionError(
-                .io, "could not recover the backup: reading the WAL archive failed",
-                detail: Redactor().redact(text: reason).split(whereSeparator: \.isWhitespace).joined(separator: " "),
-                hint: "repair the archive or the access to it, or move a damaged file out of it; "
+                .corrupt, "could not recover the backup: a file in the WAL archive is damaged", detail: reason,
+                hint: "move that file out of the archive and keep it, then run `pgbastion archive push --all` on every node that "
+                    + "still exists; without another copy, recovery ends before that file")
+        }
+        if let reason = try reason("archive-error") {
+            throw BastionError(
+                .io, "could not recover the backup: reading the WAL archive failed", detail: reason,
+                hint: "this does not mean that WAL is missing: repair the access to the archive; "
                     + "a custom restore_command must exit with status 1 for a missing file")
         }
         guard let location = try DurableFiles.read(workDirectory + "/tablespace-error")?.trimmedLine else { return }

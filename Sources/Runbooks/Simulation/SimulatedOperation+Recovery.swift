@@ -15,6 +15,13 @@ extension SimulatedOperation {
             state.replaceLocal(by: "restored")
             return state.restored
         },
+        SimulatedOperation("archive.push", requires: { $0.flag("stop") ? ["service.stopped"] : [] }) { _, _ in
+            .record([("archived", .array([])), ("left", .array([])), ("verified", .bool(true))])
+        },
+        SimulatedOperation("postgres.set-aside", requires: { _ in ["service.stopped"] }) { state, _ in
+            if !state["local"].isNull { state["local.postgres"] = .null }
+            return .record([("moved_to", .string("simulated.quarantine"))])
+        },
         SimulatedOperation("restore.undo") { state, _ in
             state.putLocalBack()
             return .record([("moved_to", .string("simulated.undone"))])

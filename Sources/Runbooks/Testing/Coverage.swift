@@ -18,7 +18,9 @@ package struct Coverage {
     }
 
     /// Runbooks without a case in the sandbox: it has no second cluster, no data backup, no Patroni and only one version of PostgreSQL.
-    static let exemptFromSandbox: Set<String> = ["blue-green-cutover", "restore-from-backup", "migrate-from-patroni", "major-upgrade"]
+    static let exemptFromSandbox: Set<String> = [
+        "blue-green-cutover", "restore-from-backup", "pitr", "migrate-from-patroni", "major-upgrade",
+    ]
 
     package var findings: [RunbookDiagnostic] {
         library.values.sorted { $0.name < $1.name }.flatMap { gaps($0.runbook) }.sorted(by: RunbookDiagnostic.inOrder)

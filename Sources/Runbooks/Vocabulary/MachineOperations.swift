@@ -11,6 +11,8 @@ package enum MachineOperations {
         case join = "machine.join"
         case report = "machine.report"
         case migrate = "machine.migrate"
+        case archive = "machine.archive"
+        case setAside = "machine.set-aside"
     }
 
     package static func contains(_ operation: String) -> Bool { Kind(rawValue: operation) != nil }
@@ -42,6 +44,9 @@ package enum MachineOperations {
                 kind, summary: "configure a machine that has no configuration to join this node's cluster",
                 parameters: [ParameterDefinition(name: "backup", kind: .text, help: "backup with the site's files, if readable there")])
         case .report: make(kind, summary: "fetch a stopped survivor's position for the run's raft.recover steps", risk: .reads)
+        case .archive:
+            make(kind, summary: "archive the WAL that the node still has", parameters: [flag("stop", help: "as for `archive push`")])
+        case .setAside: make(kind, summary: "stop PostgreSQL and move the data of a stopped node aside", risk: .disruptive)
         case .migrate:
             make(
                 kind, summary: "run one step of the migration from Patroni; `check` first writes a missing configuration",

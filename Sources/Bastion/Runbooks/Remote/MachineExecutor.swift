@@ -76,7 +76,7 @@ struct MachineExecutor {
 
     private func script(kind: MachineOperations.Kind, call: OperationInvocation, host: String?) throws(BastionError) -> MachineScript {
         var script = MachineScript(kind: kind, variables: ["node": call.text("node") ?? "", "host": host ?? ""])
-        for flag in ["enable", "disable", "postgres", "unless_member"] { script.variables[flag] = call.flag(flag) ? "yes" : "" }
+        for flag in ["enable", "disable", "postgres", "unless_member", "stop"] { script.variables[flag] = call.flag(flag) ? "yes" : "" }
         switch kind {
         case .install:
             let file = try ReleaseFile(path: call.text("file") ?? "", expectedSHA256: call.text("sha256"))
@@ -95,7 +95,7 @@ struct MachineExecutor {
             for flag in ["accept_unsupported", "keep_paused"] { script.variables[flag] = call.flag(flag) ? "yes" : "" }
             guard call.text("step") == MigrationStep.check.rawValue, localNode != nil else { break }
             script.payload = Data((try RecoverySite(configurationPath: configurationPath).configuration.api.authToken?.revealed ?? "").utf8)
-        case .start, .stop, .restart, .reset, .report: break
+        case .start, .stop, .restart, .reset, .report, .archive, .setAside: break
         }
         return script
     }

@@ -55,10 +55,17 @@ struct MachineScript {
         case .reset: Self.reset
         case .join: Self.join
         case .migrate: Self.migrate
+        // Status 2: it left WAL to the primary.
+        case .archive: #"\#(Self.hasData) || return 0; pgbastion archive push ${stop:+--stop} || [ $? = 2 ]"#
+        case .setAside: #"\#(Self.hasData) || return 0; pgbastion postgres set-aside --yes"#
         // Status 10: the node has no cluster state, so it has no position either.
         case .report: #"[ ! -e $configuration ] || pgbastion raft recover -o json || [ $? = 10 ]"#
         }
     }
+
+    /// Not on a witness, and not after the data were set aside.
+    private static let hasData: String =
+        #"{ [ -n "$found" ] || fail "no valid configuration"; [ -e "$(setting postgresql.data_dir)/PG_VERSION" ]; }"#
 
     private static let install: String = #"""
         echo "$sha256  $work/payload" | sha256sum --check --status || fail "the file arrived damaged"
