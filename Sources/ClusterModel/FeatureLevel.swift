@@ -23,8 +23,10 @@ package enum FeatureLevel {
     package static let demotion: UInt32 = 4
     /// Major upgrades of PostgreSQL.
     package static let postgresUpgrade: UInt32 = 4
+    /// A promotion may skip the timeline numbers that the WAL archive already has.
+    package static let archivedTimelines: UInt32 = 5
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.
-    package static let supported = journals
+    package static let supported = archivedTimelines
 }

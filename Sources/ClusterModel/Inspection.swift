@@ -27,6 +27,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case planClone(from: NodeName?, keepOldSeconds: UInt64?)
     /// What speaks against a major upgrade on this node, by check; nothing is changed.
     case checkUpgrade(to: Int, mode: PostgresUpgrade.Mode)
+    /// Archive the missing timeline history files. The answer is `steps`, with their names.
+    case repairArchive(isDryRun: Bool)
     case access(AccessQuestion)
     case rotation(RotationQuestion)
 
@@ -46,6 +48,7 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .digestAt: "raft.digest_at"
         case .planClone: "node.plan_clone"
         case .checkUpgrade: "postgres.upgrade_check"
+        case .repairArchive: "archive.repair"
         case .access: "hba"
         case .rotation: "secrets.rotate"
         }

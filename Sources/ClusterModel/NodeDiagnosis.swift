@@ -239,6 +239,8 @@ package struct PostgresDiagnosis: Sendable, Codable, Hashable {
     package var settings: [String: String] = [:]
     /// The name under which `settings` have the WAL file that the archiver could not archive last.
     package static let unarchived = "pgbastion.unarchived"
+    /// nil if the server does not run or does not archive.
+    package var timelines: ArchiveTimelines?
     /// Roles that should exist and do not; nil when nobody could be asked.
     package var missingRoles: [String]?
     /// What the service roles may not do although they must, in words; nil also from a member of an older release.

@@ -6,7 +6,8 @@ package struct PgBackRestArchive: Sendable, Hashable {
 
     /// nil for any other command, and if only a shell could tell what the options mean.
     package init?(archiveCommand: String) {
-        let words = archiveCommand.replacing("--stanza ", with: "--stanza=").split(separator: " ").map(String.init)
+        let words = HeldArchiveCommand.original(of: archiveCommand).replacing("--stanza ", with: "--stanza=").split(separator: " ").map(
+            String.init)
         let location = words.filter { $0.hasPrefix("--config") || $0.hasPrefix("--repo") }
         guard let program = words.first, program.split(separator: "/").last == "pgbackrest", words.contains("archive-push"),
             let option = words.first(where: { $0.hasPrefix("--stanza=") }),

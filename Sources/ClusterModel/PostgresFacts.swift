@@ -29,6 +29,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var refusal: StartRefusal?
     /// What a person must do about WAL that a rewind or copy replaced before it was archived; nil: there is none.
     package var unarchivedWAL: String?
+    /// The highest timeline number in the WAL archive (D59); nil: not known.
+    package var archivedTimeline: TimelineID?
     /// The data are from a backup, and the WAL since then may be in the archive alone; nil: they are not.
     package var needsArchive: Bool?
     /// `postgresql.clone.methods` says how WAL comes from the archive; nil: it does not.

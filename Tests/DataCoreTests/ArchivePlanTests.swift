@@ -45,15 +45,14 @@ import Testing
             let archived = Int.random(in: 0...complete.count, using: &random)
             let archive = Set(complete.prefix(archived) + histories.filter { _ in Bool.random(using: &random) })
             var inherited = InheritedWAL(
-                files: (complete + histories + others).shuffled(using: &random), forkSegment: segment(parent, fork),
-                currentSegment: segment(own, fork))
+                files: (complete + histories + others).shuffled(using: &random), forkSegment: segment(parent, fork))
             var lookups = 0
             while let name = inherited.nextLookup, lookups < 100 {
                 inherited.record(lookup: archive.contains(name) ? .same : .nothing)
                 lookups += 1
             }
-            #expect(inherited.missing == (complete + histories).filter { !archive.contains($0) })
-            #expect(lookups <= 5 + histories.count)
+            #expect(inherited.missing == complete.filter { !archive.contains($0) })
+            #expect(lookups <= 5)
         }
     }
 }

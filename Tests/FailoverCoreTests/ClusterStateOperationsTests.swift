@@ -117,6 +117,15 @@ import Testing
 
     // MARK: AssignPrimary
 
+    @Test func `from feature level 5 on, an assignment may skip timelines but not go back (D59)`() {
+        let bench = StateBench.serving()
+        bench.must(.finalizeUpgrade(level: FeatureLevel.archivedTimelines))
+        bench.failover(released: true)
+        bench.refuses(.assignPrimary(assignment(2, "b", timeline: 2, parent: 1, .released, operation: "op")), "D59")
+        bench.must(.assignPrimary(assignment(2, "b", timeline: 4, parent: 2, .released, operation: "op")))
+        #expect(bench.state.lastTimeline == TimelineID(4))
+    }
+
     @Test func `an assignment takes the next token, the ballot and the next timeline (D1, D36, D59)`() {
         let bench = StateBench.serving()
         bench.refuses(.assignPrimary(assignment(2, "b", timeline: 3, parent: 2, .expired, operation: "op")), "D36")

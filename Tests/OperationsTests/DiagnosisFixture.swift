@@ -141,6 +141,7 @@ extension BrokenFact {
         .facts("postgres.timeline") { $0.postgres?.facts?.server?.timeline = TimelineID(4) },
         .facts("postgres.rewind_possible") { $0.postgres?.facts?.control?.hasChecksums = false },
         .facts("postgres.archive") { $0.postgres?.settings[PostgresDiagnosis.unarchived] = "000000010000000000000003" },
+        .facts("postgres.archive_timelines") { $0.postgres?.timelines?.gaps = [TimelineID(3)] },
         .facts("postgres.wal_settings") { $0.postgres?.settings["wal_level"] = "minimal" },
         .facts("postgres.supervised_by_guard") { $0.postgres?.guardedPID = nil },
         .view("postgres.ready") {

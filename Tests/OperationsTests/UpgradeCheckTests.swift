@@ -112,6 +112,7 @@ import Testing
         ("1.1.0", 3, #"{"to":"1.2.0"}"#, true, "a rollback to 1.1.0 stays possible"),
         ("1.1.0", 4, #"{"to":"1.2.0"}"#, true, "a rollback to 1.1.0 stays possible"),
         ("1.2.0", 4, #"{"to":"1.1.0","downgrade":true}"#, true, "state schema 1, feature level 4"),
+        ("1.2.0", 5, #"{"to":"1.1.0","downgrade":true}"#, false, "supports only level 4"),
         ("1.2.0", 1, #"{"to":"1.0.0","downgrade":true}"#, false, "1.2.0 to 1.0.0 is more than one minor version"),
     ])
     func `1_2_0 is one step from 1_1_0 in both directions, and two from 1_0_0`(

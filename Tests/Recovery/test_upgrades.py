@@ -50,7 +50,7 @@ def upgrade_and_roll_back(lab):
     run_unattended(operator, f"pre-upgrade -p to={version} -p binary={PACKAGE}", program=NEW)
     run_unattended(operator, f"{upgrade} -p sha256={checksum}", program=NEW)
     expect_program(nodes, NEW)
-    expect("upgrade finalize" not in operator.run("pgbastion doctor upgrade", check=False), "doctor asks to finalize an unchanged level")
+    expect("upgrade finalize" in operator.run("pgbastion doctor upgrade", check=False), "doctor does not ask to finalize")
     for node in reversed(nodes):
         run_unattended(operator, f"rollback-node -p node={node.name} -p to={OLD_VERSION} -p binary={OLD}", program=NEW)
         lab.wait_healthy(nodes)
@@ -59,9 +59,9 @@ def upgrade_and_roll_back(lab):
     expect_program(nodes, NEW)
     operator.type("pgbastion upgrade finalize")
     run_unattended(operator, f"post-upgrade-verify -p to={version}")
-    # Both versions have the same feature level, so finalizing leaves the rollback possible.
-    run_unattended(operator, f"rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD}")
-    expect_program(nodes[2:], OLD)
+    refused = operator.run(f"pgbastion runbook run rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD} --ssh --yes", check=False)
+    expect(refused.status != 0, "a rollback was accepted after the upgrade was finalized")
+    expect_program(nodes, NEW)
     expect(servers(nodes) == before, "a server was restarted or changed its role")
 
 

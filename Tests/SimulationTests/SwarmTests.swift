@@ -8,6 +8,7 @@ import Testing
 
     /// The seeds must reach each of these, or the checks of that feature prove nothing.
     private static let situations: Set<String> = [
+        "archive gap filled", "foreign timeline skipped",
         "witness", "strict", "tags", "encryption", "mixed levels", "feature level raised", "consumer", "slot survived", "slot lost",
         "consumer beyond fork", "no room for a clone", "data deleted to fit", "volume reverted", "long recovery", "hook refused",
         "scheduled operation done", "several synchronous replicas", "named standbys", "disturbance", "resumed",

@@ -33,6 +33,7 @@ struct NodeInspector: Sendable {
         case .digestAt(let index): return .digest(try await digest(at: index))
         case .planClone(let from, let keepOldSeconds): return .steps(try await planClone(from: from, keepOldSeconds: keepOldSeconds))
         case .checkUpgrade(let to, let mode): return .problems(try await server().upgradeProblems(to: to, mode: mode))
+        case .repairArchive(let isDryRun): return .steps(try await server().repairArchive(isDryRun: isDryRun))
         case .access(let question):
             return .access(try await AccessDesk(driver: driver, directory: access, server: postgres?.server.access).answer(question))
         case .rotation(let question): return .rotation(try await access.secrets.answer(question))

@@ -140,7 +140,9 @@ struct NodeInspection: Sendable {
         async let facts = postgres?.server.facts()
         async let inspected = postgres?.server.inspect(
             settings: NodeInspection.settings, roles: [settings.superuser, settings.replicationUser])
+        async let timelines = postgres?.server.inspectArchiveTimelines()
         let outcome = await connection
+        let archived = await timelines
         let known = await facts
         let told = await inspected
         let guarded = guardLink?.guardedPostmaster
@@ -149,6 +151,7 @@ struct NodeInspection: Sendable {
             result.postgres?.connection = outcome
             result.postgres?.target = target
             result.postgres?.facts = known
+            result.postgres?.timelines = archived
             result.postgres?.guardedPID = guarded
             result.postgres?.settings = told?.settings ?? [:]
             result.postgres?.missingRoles = told?.missingRoles

@@ -23,6 +23,14 @@ package struct ArchivePolicy: Sendable {
         }
     }
 
+    /// The counterpart of a plain pgBackRest or WAL-G command; nil for any other, whose side effects are unknown.
+    package var impliedRestoreCommand: String? {
+        guard case .command(let command) = route, !command.contains(where: ";|&<>`".contains),
+            let match = command.wholeMatch(of: /(.*\b(?:pgbackrest|wal-g) (?:.* )?)(archive-push|wal-push) ((?:.* )?)["']?%p["']?( .*)?/)
+        else { return nil }
+        return "\(match.1)\(match.2 == "wal-push" ? "wal-fetch" : "archive-get") \(match.3)%f \"%p\"\(match.4 ?? "")"
+    }
+
     /// Whether no archiver takes the `.ready` files of a running server. With `always` a standby has its own.
     package func isBacklogOrphaned(onStandby: Bool) -> Bool { onStandby && mode == "on" }
 }

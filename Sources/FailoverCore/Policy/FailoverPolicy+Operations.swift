@@ -40,7 +40,7 @@ extension FailoverPolicy {
         let primary = AckRule.Member(node: name, dataID: report.facts?.dataID)
         let assignment = Assignment(
             token: operation.ballot, node: name, memberID: node.memberID, guardIncarnation: guardStatus.incarnation,
-            timeline: keeps ? timeline : last.next, parent: parent, basis: basis,
+            timeline: keeps ? timeline : max(last.next, c.nextTimeline), parent: parent, basis: basis,
             rule: AckRule(token: operation.ballot, primary: primary, members: [], required: 0), mode: .off,
             dropsOlderRules: true, certificate: nil, operationID: operation.id)
         d.propose(.assignPrimary(assignment), ["LE8", "AG5"])
@@ -168,7 +168,7 @@ extension FailoverPolicy {
             bytesMax: candidate.isLossless ? 0 : candidate.lossBytes)
         let assignment = Assignment(
             token: operation.ballot, node: node.name, memberID: node.memberID, guardIncarnation: incarnation,
-            timeline: c.state.lastTimeline.next, parent: candidate.pledge.position.timeline, basis: basis, rule: rule,
+            timeline: c.nextTimeline, parent: candidate.pledge.position.timeline, basis: basis, rule: rule,
             mode: mode, dropsOlderRules: !proof.isLossless(candidate.pledge), certificate: certificate,
             operationID: operation.id)
         d.propose(.assignPrimary(assignment), ["LE8", "SE4", "SE6", "SE8"])
@@ -356,7 +356,7 @@ extension FailoverPolicy {
             lastKnownPrimaryLSN: stopped.end.lsn, chosen: position, provenZero: true, bytesMax: 0)
         let assignment = Assignment(
             token: operation.ballot, node: to, memberID: node.memberID, guardIncarnation: status.incarnation,
-            timeline: c.state.lastTimeline.next, parent: position.timeline, basis: .released, rule: rule, mode: mode,
+            timeline: c.nextTimeline, parent: position.timeline, basis: .released, rule: rule, mode: mode,
             dropsOlderRules: false, certificate: certificate, operationID: operation.id)
         d.propose(.assignPrimary(assignment), ["SW5", "D37", "LE8"])
     }

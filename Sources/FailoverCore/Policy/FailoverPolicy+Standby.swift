@@ -79,7 +79,7 @@ extension FailoverPolicy {
             .assignPrimary(
                 Assignment(
                     token: operation.ballot, node: node.name, memberID: node.memberID, guardIncarnation: incarnation,
-                    timeline: c.state.lastTimeline.next, parent: position.timeline, basis: basis,
+                    timeline: c.nextTimeline, parent: position.timeline, basis: basis,
                     rule: AckRule(token: operation.ballot, primary: primary, members: [], required: 0), mode: .off,
                     dropsOlderRules: true, certificate: nil, operationID: operation.id)), ["LE8", "D26", "D27"])
     }

@@ -199,7 +199,8 @@ extension ClusterState {
         let isAdoption = a.basis == .never && running.kind == .bootstrap && a.timeline == lastTimeline
         // The lost part of the history may have used numbers that only the data directory knows (D68).
         let isFromData = isAccepted && a.timeline.rawValue > 0
-        guard a.timeline == lastTimeline.next || isAdoption || isFromData else {
+        let skipsArchived = a.timeline > lastTimeline && featureLevel >= FeatureLevel.archivedTimelines
+        guard a.timeline == lastTimeline.next || isAdoption || isFromData || skipsArchived else {
             throw Rejection("D59", "timeline \(a.timeline) is not the next")
         }
         switch a.basis {

@@ -138,6 +138,7 @@ extension DiagnosisCheck {
             return wrong.isEmpty ? .ok("wal_level = \(level)") : .fail(wrong.joined(separator: ", "))
         },
         DataProtectionChecks.archiver,
+        ArchiveTimelineCheck.check,
         server(
             "supervised_by_guard", .error, topics: [.postgres], asks: "the guard owns the running server",
             hint: "restart the daemon; a server outside the guard is not stopped when the lease ends"

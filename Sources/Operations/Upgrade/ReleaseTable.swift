@@ -34,11 +34,11 @@ package enum ReleaseTable {
         ReleaseFacts(
             version: "1.2.0",
             notes: [
-                "no new feature level: a rollback to 1.1.0 stays possible, even after `pgbastion upgrade finalize`",
+                "a rollback to 1.1.0 stays possible until `pgbastion upgrade finalize`",
                 "a node can suspend its primary only after PostgreSQL was restarted there as a replica",
             ], breakingChanges: [],
             configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
-            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.journals...FeatureLevel.journals),
+            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.archivedTimelines...FeatureLevel.archivedTimelines),
     ]
 
     package static func release(_ version: String) -> ReleaseFacts? { all.first { $0.version == version } }

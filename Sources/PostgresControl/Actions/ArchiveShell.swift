@@ -4,6 +4,7 @@ import DataCore
 /// Runs the operator's own commands for the archive, which by their definition are text for a shell.
 struct ArchiveShell: Sendable {
     let input: PostgresSettingsInput
+    let restoreCommand: String?
     /// A file for this user alone, since arguments are there for everybody to read.
     var environment: String { input.ownDirectory + "/archive-environment" }
 
@@ -13,7 +14,7 @@ struct ArchiveShell: Sendable {
 
     /// By `restore_command`; without one nobody can say.
     func look(for file: String, like path: String) async throws(BastionError) -> ArchiveLookupResult {
-        guard let command = try input.restoreCommand() else { return .unknown }
+        guard let command = restoreCommand else { return .unknown }
         let copy = input.ownDirectory + "/from-archive"
         try DurableFiles.remove(copy)
         let result = try await run(ArchiveCommand.expanded(command, path: copy, file: file))
@@ -23,8 +24,9 @@ struct ArchiveShell: Sendable {
         return isSame ? .same : .other
     }
 
-    private func run(_ text: String) async throws(BastionError) -> ProgramResult {
-        let script = "unset PGPASSFILE TZ; . \"$3\"; cd \"$1\" && eval \"$2\""
+    func run(_ text: String) async throws(BastionError) -> ProgramResult {
+        // In asynchronous mode, pgBackRest archives only the files that PostgreSQL has marked as ready.
+        let script = "unset PGPASSFILE TZ; . \"$3\"; export PGBACKREST_ARCHIVE_ASYNC=n; cd \"$1\" && eval \"$2\""
         return try await ProgramRunner(binDirectory: "/bin").run(
             "sh", ["-c", script, "sh", input.dataDirectory, text, environment], within: .seconds(120))
     }

@@ -55,7 +55,9 @@ actor ParameterReader: ServerComponent {
             """, "read settings")
         return table.rows.compactMap { row in
             guard let name = row[0], let value = row[1] else { return nil }
-            return SettingFacts(name: name, value: value, fileValue: row[3], pendingRestart: row[2] == "t")
+            return SettingFacts(
+                name: name, value: HeldArchiveCommand.original(of: value), fileValue: row[3].map(HeldArchiveCommand.original),
+                pendingRestart: row[2] == "t")
         }
     }
 

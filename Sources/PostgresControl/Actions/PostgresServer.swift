@@ -19,6 +19,7 @@ package final class PostgresServer: Sendable {
     private let encryption: EncryptionTrial
     private let readiness: ReadinessWatch
     private let archiveWatch: ArchiveWatch
+    private let timelines: TimelineWatch
     private let reading = Mutex(Reading())
 
     private struct Reading: Sendable {
@@ -46,6 +47,7 @@ package final class PostgresServer: Sendable {
         keeper = QuarantineKeeper(input)
         dryRunSurvey = ReseedSurvey(input: input)
         worker = ServerWorker(input: input, programs: programs, reader: reader)
+        timelines = TimelineWatch(keeper: worker.archivedTimelines)
         access = ServerAccessControl(input: input, worker: worker, watch: reader.access)
     }
 
@@ -151,6 +153,20 @@ package final class PostgresServer: Sendable {
         try await worker.parameters.settings(names)
     }
 
+    /// Asks the WAL archive, for at most 4 s. nil if the server does not run or does not archive.
+    package func inspectArchiveTimelines() async -> ArchiveTimelines? {
+        guard let server = await facts().server else { return nil }
+        return await worker.archivedTimelines.inspect(server: server, timeout: .seconds(4))
+    }
+
+    /// - Returns: The history files that the WAL archive lacked.
+    package func repairArchive(isDryRun: Bool) async throws(BastionError) -> [String] {
+        guard let server = await facts().server, !server.isInRecovery else {
+            throw BastionError(.unavailable, "this node's server is not the primary", hint: "see `pgbastion status`")
+        }
+        return try await worker.archivedTimelines.repair(server: server, isDryRun: isDryRun)
+    }
+
     /// Refuses one that is in use.
     package func dropSlot(_ name: String) async throws(BastionError) { try await worker.slots.dropUnusedSlot(name) }
 
@@ -193,6 +209,7 @@ package final class PostgresServer: Sendable {
         encryption.complete(&facts)
         readiness.complete(facts: &facts)
         archiveWatch.complete(facts: &facts)
+        timelines.complete(facts: &facts)
         facts.access = access.facts
         reading.withLock { reading in
             reading.current = nil

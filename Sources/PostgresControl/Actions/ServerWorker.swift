@@ -16,6 +16,7 @@ actor ServerWorker: ServerComponent {
     private let promotion: PromotionPreparer
     private let initializer: DataInitializer
     let archiver: WALArchiver
+    let archivedTimelines: TimelineKeeper
     private let rewinder: Rewinder
     private let reseeder: Reseeder
     private let upgrader: Upgrader
@@ -47,6 +48,7 @@ actor ServerWorker: ServerComponent {
         promotion = PromotionPreparer(server: server, applier: applier, replay: replay)
         initializer = DataInitializer(server: server, configuration: configuration)
         archiver = WALArchiver(server: server, parameters: parameters, inspector: inspector)
+        archivedTimelines = TimelineKeeper(server: server, archiver: archiver)
         rewinder = Rewinder(server: server, configuration: configuration, parameters: parameters, inspector: inspector, archiver: archiver)
         reseeder = Reseeder(server: server, configuration: configuration, adopter: adopter, archiver: archiver)
         upgrader = Upgrader(server: server, parameters: parameters)
@@ -93,9 +95,11 @@ actor ServerWorker: ServerComponent {
             try Quarantine(input).endOrderedClone()
             try await applier.prepareStandby(settings)
             try await timelines.dropReservations()
+            try await archivedTimelines.prepare(for: settings, startsServer: true)
             await archiver.keepArchiving()
         case .prepareInPlaceStart(let settings): try await applier.prepareInPlaceStart(settings)
         case .applySettings(let settings):
+            try await archivedTimelines.prepare(for: settings, startsServer: false)
             try await applier.applySettings(settings)
             await archiver.keepArchiving()
         case .ensureRoles:
@@ -116,12 +120,16 @@ actor ServerWorker: ServerComponent {
         case .leaveGap: try await WALGapWriter(session: session).extendGap()
         case .keepSlots(let wanted): try await slots.keepSlots(wanted)
         case .moveSlots(let positions): try await PhysicalSlotMover(session: session).advance(to: positions)
-        case .stopReceiver(let settings): return .stoppedReceiving(try await promotion.stopReceiver(settings))
+        case .stopReceiver(let settings):
+            try await archivedTimelines.prepare(for: settings, startsServer: false)
+            return .stoppedReceiving(try await promotion.stopReceiver(settings))
         case .proveSynchronousWait(let settings): try await promotion.proveSynchronousWait(settings)
         case .freeReplay(let resumes): await replay.freeReplay(resumes: resumes)
         case .awaitPromotion: await replay.awaitPromotion()
         case .checkpoint: try await promotion.checkpoint()
-        case .reserveTimeline(let timeline): try await timelines.reserveTimeline(timeline)
+        case .reserveTimeline(let timeline):
+            try await timelines.reserveTimeline(timeline)
+            try await archivedTimelines.prepare(promotingTo: timeline)
         case .identifyUpstream(let endpoint, let slot):
             let upstream: SourceServer = SourceServer(endpoint: endpoint, input: input)
             if let slot { try await upstream.create(slot: slot) }

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 /// Writes the managed settings, and verifies that the server has applied them.
 actor SettingsApplier: ServerComponent {
@@ -103,7 +104,7 @@ actor SettingsApplier: ServerComponent {
         await configuration.set(enforcesTLS: settings.enforcesTLS == true)
         // Closed first and opened last: no moment with a password and without the settings that belong to it.
         if settings.upstream == nil { try store.writePassfiles(forReceiver: false, lasting: lasting) }
-        try DurableFiles.update(file.text, at: input.settingsFile, lasting: lasting)
+        try DurableFiles.update(file.text + (try ArchiverHold(input: input).line()), at: input.settingsFile, lasting: lasting)
         try CommandLineFile.write(settings.parameters, input)
         if settings.parameters["archive_mode"] != nil { try DurableFiles.remove(input.restoredMark) }
         try await configuration.apply(layout: try layout())
@@ -209,7 +210,8 @@ actor SettingsApplier: ServerComponent {
 
     /// The first checkpoint after a promotion would remove the segments that `WALArchiver` is about to look for.
     private func keptForArchive(_ settings: ManagedSettings) throws(BastionError) -> [String: String] {
-        let command = settings.parameters["restore_command"] ?? input.methodRestoreCommand ?? ""
+        let implied = ArchivePolicy(mode: "on", command: settings.parameters["archive_command"] ?? "", library: "").impliedRestoreCommand
+        let command = settings.parameters["restore_command"] ?? input.methodRestoreCommand ?? implied ?? ""
         guard !command.isEmpty, !OperatorSettings.mention(["wal_keep_size"], in: try layout().configFile) else { return [:] }
         return ["wal_keep_size": "128MB"]
     }

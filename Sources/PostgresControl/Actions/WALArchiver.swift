@@ -45,12 +45,12 @@ actor WALArchiver: ServerComponent {
     }
 
     /// Commands find what they find when the server runs them.
-    private func archiveShell() async throws(BastionError) -> ArchiveShell {
+    func archiveShell(policy: ArchivePolicy? = nil) async throws(BastionError) -> ArchiveShell {
         let lines = try await parameters.command(asStandby: true).environment.compactMap { entry -> String? in
             guard let equals = entry.firstIndex(of: "=") else { return nil }
             return "export \(entry[..<equals])=" + ArchiveCommand.quoted(String(entry[entry.index(after: equals)...])) + "\n"
         }
-        let shell = ArchiveShell(input: input)
+        let shell = ArchiveShell(input: input, restoreCommand: try input.restoreCommand() ?? policy?.impliedRestoreCommand)
         try DurableFiles.update(lines.joined(), at: shell.environment)
         return shell
     }
@@ -60,11 +60,14 @@ actor WALArchiver: ServerComponent {
         let lastComplete: String? = await lastCompleteSegment()
         let waiting: [String] = try backlog(in: input.walDirectory).waiting(lastCompleteSegment: lastComplete)
         guard !waiting.isEmpty else { return }
-        switch try await policy().route {
+        let policy: ArchivePolicy = try await policy()
+        switch policy.route {
         case .nowhere: return
         case .library: try setAside(waiting[...], reason: "`archive_library` is set", reporter: reporter)
+        case .command where ArchiverHold(input: input).isActive:
+            try setAside(waiting[...], reason: "the history files below their timeline are not archived", reporter: reporter)
         case .command(let command):
-            let shell: ArchiveShell = try await archiveShell()
+            let shell: ArchiveShell = try await archiveShell(policy: policy)
             for (number, segment) in waiting.enumerated() {
                 let result: ProgramResult = try await shell.archive(segment, at: "pg_wal/" + segment, command)
                 guard try await isArchived(segment, in: input.walDirectory, after: result, shell: shell) else {
@@ -126,7 +129,8 @@ actor WALArchiver: ServerComponent {
         var library: String = ""
         // Versions before 15 do not know the setting.
         do { library = try await configured("archive_library", layout) } catch { library = "" }
-        return ArchivePolicy(mode: mode, command: try await configured("archive_command", layout), library: library)
+        let command: String = HeldArchiveCommand.original(of: try await configured("archive_command", layout))
+        return ArchivePolicy(mode: mode, command: command, library: library)
     }
 
     // MARK: - Beside the running server
@@ -140,7 +144,9 @@ actor WALArchiver: ServerComponent {
         archiving = Task {
             // A change of roles needs the processor more.
             await self.pause(WALArchiver.respite)
-            while await self.isSomethingLeft() { await self.pause(WALArchiver.betweenTries) }
+            while await self.isSomethingLeft() {
+                await self.pause(ArchiverHold(input: self.input).isActive ? WALArchiver.respite : WALArchiver.betweenTries)
+            }
             self.archiving = nil
         }
     }
@@ -172,12 +178,13 @@ actor WALArchiver: ServerComponent {
                 inheritsArchive = false
                 return false
             }
+            guard !ArchiverHold(input: input).isActive else { return true }
             if policy.isBacklogOrphaned(onStandby: DurableFiles.exists(input.standbySignal)) {
                 if try !backlog(in: input.walDirectory).ready.isEmpty {
                     try await archiveReadySegments(JobReporter(kind: "archive") { _ in })
                 }
             }
-            let shell: ArchiveShell = try await archiveShell()
+            let shell: ArchiveShell = try await archiveShell(policy: policy)
             for name in try setAsideFiles() {
                 let result: ProgramResult = try await shell.archive(name, at: input.unarchivedWAL + "/" + name, command)
                 guard try await isArchived(name, in: input.unarchivedWAL, after: result, shell: shell) else { return true }
@@ -195,7 +202,7 @@ actor WALArchiver: ServerComponent {
     ///
     /// - Returns: false when it has to be tried again.
     private func archiveInherited(shell: ArchiveShell, command: String) async throws(BastionError) -> Bool {
-        guard try input.restoreCommand() != nil, !DurableFiles.exists(input.standbySignal),
+        guard shell.restoreCommand != nil, !DurableFiles.exists(input.standbySignal),
             let bytes = await reader.controlData()?.segmentBytes
         else { return true }
         let current: String = try await query("SELECT pg_walfile_name(pg_current_wal_lsn())", "ask for the present WAL file").value ?? ""
@@ -204,7 +211,7 @@ actor WALArchiver: ServerComponent {
         else { return true }
         let fork: WALSegment = WALSegment(timeline: parent.timeline, number: parent.switchPoint.rawValue / bytes)
         var inherited: InheritedWAL = InheritedWAL(
-            files: try DurableFiles.list(input.walDirectory) ?? [], forkSegment: fork.name(segmentBytes: bytes), currentSegment: current)
+            files: try DurableFiles.list(input.walDirectory) ?? [], forkSegment: fork.name(segmentBytes: bytes))
         while let name = inherited.nextLookup {
             inherited.record(lookup: try await shell.look(for: name, like: input.walDirectory + "/" + name))
         }

@@ -86,10 +86,13 @@ package struct ArchivePush: Sendable {
         }
         let pending = PendingWAL(source: source, control: control, end: end, archive: archive)
         let files = try await pending.files(checksAll: checksAll, includesReceived: isClusterStopped, includesReady: switched == nil)
-        for file in files.due {
-            note("archiving \(DurableFiles.name(of: file))")
-            try await archive.push(file, mayBeRecycled: server != nil)
-            outcome.archived.append(DurableFiles.name(of: file))
+        for areHistories in [true, false] {
+            for file in files.due where file.hasSuffix(".history") == areHistories {
+                note("archiving \(DurableFiles.name(of: file))")
+                try await archive.push(file, mayBeRecycled: server != nil)
+                outcome.archived.append(DurableFiles.name(of: file))
+            }
+            if server == nil { try ArchiverHold(input: source).end() }
         }
         outcome.left = files.received
         outcome.reason = files.received.isEmpty ? nil : ArchivePush.primaryArchives

@@ -35,8 +35,9 @@ struct PendingWAL {
         }
         let setAside = (try DurableFiles.list(source.unarchivedWAL) ?? []).filter { ArchiveBacklog.isWALFile(name: $0) }
         let paths = due.map { source.walDirectory + "/" + $0 } + setAside.map { source.unarchivedWAL + "/" + $0 }
-        func order(_ path: String) -> (Int, String) { (path.hasSuffix(".history") ? 0 : 1, DurableFiles.name(of: path)) }
-        return (paths.sorted { order($0) < order($1) }, received)
+        let sorted = paths.sorted { DurableFiles.name(of: $0) < DurableFiles.name(of: $1) }
+        // D59: from the top, so that the sequence of history files never ends on a placeholder.
+        return (sorted.filter { $0.hasSuffix(".history") }.reversed() + sorted.filter { !$0.hasSuffix(".history") }, received)
     }
 
     /// The segment in which the WAL ends, unless the archive has it or it holds only a shutdown checkpoint.

@@ -20,7 +20,7 @@ struct RunningArchiver: Sendable {
     func policy() async throws(BastionError) -> ArchivePolicy {
         let values = try await row(
             "SELECT current_setting('archive_mode'), current_setting('archive_command'), current_setting('archive_library', true)")
-        return ArchivePolicy(mode: values[0], command: values[1], library: values[2])
+        return ArchivePolicy(mode: values[0], command: HeldArchiveCommand.original(of: values[1]), library: values[2])
     }
 
     /// - Returns: The position up to which everything is archived, and the files that were waited for; nil on a standby.

@@ -7,6 +7,11 @@ enum TimelineHistoryFile {
     /// The contents of a file that only keeps a number from being taken.
     static let reservation = "# reserved by pgbastion\n"
 
+    /// A placeholder if there are no switches.
+    static func text(of switches: [TimelineSwitch]) -> String {
+        switches.isEmpty ? reservation : switches.map { "\($0.timeline)\t\($0.switchPoint)\tno recovery target specified\n" }.joined()
+    }
+
     /// Nothing but comments, or cut off before its first line: PostgreSQL reads it as a timeline without ancestors.
     static func isReservation(_ text: String) -> Bool {
         text.split(whereSeparator: \.isNewline).allSatisfy { line in

@@ -104,6 +104,7 @@ package enum ExampleDiagnosis {
             "wal_level": "replica", "archive_mode": "on", "fsync": "on", "full_page_writes": "on", "max_wal_senders": "16",
         ]
         postgres.missingRoles = []
+        postgres.timelines = ArchiveTimelines(timeline: TimelineID(5))
         var facts = PostgresFacts(dataDirectory: .present)
         facts.control = ControlFile(
             systemIdentifier: 7_301_234_567_890_123_456, state: .inProduction, timeline: TimelineID(5), checkpointLSN: LSN(0x5000000),

@@ -24,6 +24,7 @@ final class FeatureChecker {
             sim.violate("RA20", "\(synchronous.wanted) synchronous replicas are wanted at feature level \(state.featureLevel)")
         }
         if state.featureLevel > sim.plan.programLevels.first ?? .max { sim.mark("feature level raised") }
+        sim.archive?.applied(state)
         for plan in state.plans ?? [] { check(plan, sim) }
     }
 

@@ -18,6 +18,8 @@ extension SimPlan {
         plan.drawTiming(&random)
         if drawsNodeCount { plan.drawNodeCount(&counts) }
         plan.drawDisturbances(&random)
+        plan.archives = !plan.followsAnother
+        plan.hasForeignTimeline = seed % 20 == 13
         return plan
     }
 

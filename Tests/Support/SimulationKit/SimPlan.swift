@@ -62,6 +62,9 @@ package struct SimPlan: Sendable {
     package var witnesses = 0
     /// The feature level of each machine's program at first; empty: the present one.
     package var programLevels: [UInt32] = []
+    package var archives = false
+    /// A test restore archives a timeline of its own.
+    package var hasForeignTimeline = false
     /// Empty: disks never fill, and a clone is not planned.
     package var disks: [Disk] = []
     /// A subscription reads a logical slot.

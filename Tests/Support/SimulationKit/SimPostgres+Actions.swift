@@ -225,6 +225,7 @@ extension SimPostgres {
 
     var facts: PostgresFacts {
         var facts = PostgresFacts(dataDirectory: files.isPresent ? .present : .missing, storage: storage)
+        facts.archivedTimeline = sim.archive?.archivedTimeline
         facts.unfinishedJob = files.marker
         facts.dataID = files.isPresent || files.marker != nil ? files.dataID : nil
         guard files.isPresent else { return facts }

@@ -311,6 +311,7 @@ package final class SimPostgres {
             files.flushed = files.records.count
             server.replayed = files.end
             sim.tell("\(machine.name) promoted to timeline \(new) at \(LSN(files.end))")
+            sim.archive?.promoted(machine, to: TimelineID(new))
             sim.checks.timelines.promoted(machine, to: new, token: server.token, sim)
             sim.checks.commits.excuseLossInModeOff(of: files, token: server.token, sim)
             becameWritable(server)

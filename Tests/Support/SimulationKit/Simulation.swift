@@ -20,6 +20,7 @@ package final class Simulation {
     package private(set) var faults: SimFaults?
     package private(set) var restore: SimRestore?
     private(set) var consumer: SimConsumer?
+    private(set) var archive: SimArchive?
     package let checks: SimChecks
     /// The situations that this run has reached.
     private(set) var marks: Set<String> = []
@@ -40,6 +41,7 @@ package final class Simulation {
         operators = SimOperators(self)
         faults = SimFaults(self)
         restore = SimRestore(self)
+        if plan.archives { archive = SimArchive(self) }
         for machine in machines { machine.boot() }
         operators?.begin()
     }

@@ -24,7 +24,8 @@ struct ArchivingChange: Sendable {
                     hint: "add --replace; the former archive then gets no more WAL")
             }
         }
-        let kept = sorted.first { Self.archives($0.value, to: stanza) }?.value.archiveCommand
+        let kept = sorted.first { Self.archives($0.value, to: stanza) }
+            .map { HeldArchiveCommand.original(of: $0.value.archiveCommand) }
         var wanted = [
             "archive_mode": servers.values.contains { $0.archiveMode == "always" } ? "always" : "on",
             "archive_command": kept ?? "pgbackrest --stanza=\(stanza) archive-push %p",
