@@ -48,7 +48,7 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     case inspectStopped
     /// pg_basebackup into a new directory, old one to quarantine, rename (AG16). Draws a new data id. `slot` nil: none.
     case clone(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64? = nil)
-    /// pg_rewind against `source` (AG19). Draws a new data id; removes the marker only by `finishRejoin`.
+    /// pg_rewind against `source` (AG19). Draws a new data id when it writes; removes the marker only by `finishRejoin`.
     case rewind(source: PostgresEndpoint)
     /// The rejoined server streams: remove the marker of clone or rewind (D48).
     case finishRejoin

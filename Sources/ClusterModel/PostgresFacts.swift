@@ -10,8 +10,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var sqlError: String?
     package var storage: StorageHealth
     /// A marker of an unfinished rewind or clone lies beside the data directory (D48).
-    package var unfinishedJob: String?
-    /// Drawn anew when a clone, rewind or restore of this directory began; kept beside the directory.
+    package var unfinishedJob: UnfinishedJob?
+    /// Drawn anew at the point of no return of a clone, rewind or restore; kept beside the directory.
     package var dataID: DataID?
     /// Read before the first of these facts was; nil when the reader does not say.
     package var begunAt: ClockStamp?
@@ -59,7 +59,7 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
 
     /// Which data these are (D60); nil while nobody knows. An interrupted rewind may have left half a control file.
     package var systemIdentifier: UInt64? {
-        unfinishedJob == "rewind" ? nil : control?.systemIdentifier ?? server?.systemIdentifier
+        unfinishedJob == .rewind ? nil : control?.systemIdentifier ?? server?.systemIdentifier
     }
 
     /// Limit: a pause of a second or two is nobody's business (D63).

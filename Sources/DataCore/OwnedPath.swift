@@ -2,7 +2,7 @@
 package struct OwnedPath: Sendable, Hashable {
     /// The directories of which a data directory can have several.
     package enum Purpose: Sendable, CaseIterable {
-        case quarantine, clone
+        case quarantine, clone, lost
 
         /// Whether `name` is exactly `prefix` and a generated label, such as `clone-0a1b2c3d`.
         package func matches(name: String, prefix: String) -> Bool {
@@ -13,6 +13,7 @@ package struct OwnedPath: Sendable, Hashable {
             switch self {
             case .quarantine: label.wholeMatch(of: /quarantine-\d{8}T\d{6}Z(?:-\d+)?/) != nil
             case .clone: label.wholeMatch(of: /clone-[0-9a-f]{8}/) != nil
+            case .lost: label.wholeMatch(of: /lost-\d{8}T\d{6}Z(?:-\d+)?/) != nil
             }
         }
     }
@@ -75,7 +76,7 @@ package struct OwnedPath: Sendable, Hashable {
         if name.hasPrefix(innerPrefix) {
             return name == innerPrefix + "init" || name == madeName || isLabel(name.dropFirst(innerPrefix.count))
         }
-        if name == "saved-configuration" { return true }
+        if name == "saved-configuration" || Purpose.lost.matches(label: name) { return true }
         // Temporary directories, named by mkdtemp.
         if name.wholeMatch(of: /pgbastion-(?:recovery|drill|backup|alerts|init)-[A-Za-z0-9]{6}/) != nil { return true }
         // Beside the Raft directory, or inside it if it is a mount point. What a restore or a recovery replaced is never deleted.

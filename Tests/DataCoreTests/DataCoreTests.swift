@@ -8,7 +8,7 @@ import Testing
         "/pg/main/pgsql_tmp.pgbastion-pgbastion-init", "/pg/main/pgsql_tmp.pgbastion-made", "/space.clone-main-0a1b2c3d",
         "/tmp/pgbastion-recovery-Ab12Cd", "/state/postgresql/saved-configuration",
         "/raft.reset-20260102T030405Z", "/raft/.undone-20260102T030405Z", "/tmp/pgbastion-drill-Ab12Cd",
-        "/s/unarchived-wal/00000002.history",
+        "/s/unarchived-wal/00000002.history", "/pg/main.lost-20260102T030405Z", "/state/postgresql/lost-20260102T030405Z",
     ])
     func `generated names are owned`(path: String) { #expect(OwnedPath(generated: path)?.path == path) }
 
@@ -17,7 +17,7 @@ import Testing
         "/pg/main.clone-0a1b2c3d.bak",
         "/pg/main.quarantine-notes", "/pg/main.quarantine-20260102T030405Z-keep", "/pg/main.quarantine-20260102T030405Z/",
         "/pg/main.quarantine-20260102T030405Z/..", "/pg/.clone-0a1b2c3d", "/ts.clone-a", "/ts/pgsql_tmp.pgbastion-displaced",
-        "/pg/main/pgsql_tmp.pgbastion-membership", "/pg/main.lost-20260102T030405Z",
+        "/pg/main/pgsql_tmp.pgbastion-membership", "/pg/main.lost-20260102T030405Z-keep", "/pg/lost+found",
         "/raft.reset-1", "/raft.pre-restore-20260102T030405Z", "/tmp/pgbastion-drill-Ab12Cd-keep", "/s/unarchived-wal/notes",
         "/pg/main/pg_wal/00000002.history",
     ])

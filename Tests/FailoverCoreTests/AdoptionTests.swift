@@ -53,7 +53,7 @@ import Testing
     @Test func `D48: a directory with an unfinished job is not adopted`() {
         let bench = AgentBench("b")
         bench.stranger(writable: false, inRecovery: true)
-        bench.context.facts?.unfinishedJob = "clone"
+        bench.context.facts?.unfinishedJob = .clone
         #expect(!bench.evaluate().contains(.adopt(.standby)))
     }
 

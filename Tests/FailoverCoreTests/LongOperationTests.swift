@@ -74,7 +74,7 @@ import Testing
     @Test func `a reinit ends with the error that its clone keeps meeting`() {
         let bench: AgentBench = ordered(type: .basebackup)
         bench.stopped(at(2, 900), wasStandby: true)
-        bench.context.facts?.unfinishedJob = "clone"
+        bench.context.facts?.unfinishedJob = .clone
         bench.turn(failing: true)
         #expect(bench.agent.cloneReason == "requested by `pgbastion node reinit`")
         for _ in 0..<30 { bench.turn(failing: true) }

@@ -120,8 +120,8 @@ import Testing
         #expect(bench.evaluate().contains { if case .order(.stop) = $0 { true } else { false } })
     }
 
-    @Test(arguments: ["unreadable", "clone", "clone-complete", "rewind-complete"])
-    func `another system's data are not replaced either, whatever the job marker says (AG2, D60)`(marker: String) {
+    @Test(arguments: [UnfinishedJob.unreadable, .clone, .cloneComplete, .rewindComplete])
+    func `another system's data are not replaced either, whatever the job marker says (AG2, D60)`(marker: UnfinishedJob) {
         let bench = AgentBench("b")
         bench.stopped(at(2, 900), wasStandby: false)
         bench.context.facts?.control?.systemIdentifier = 1
@@ -134,7 +134,7 @@ import Testing
     @Test func `an interrupted job is never started, it is cloned anew (AG3, D48)`() {
         let bench = AgentBench("b")
         bench.stopped(at(2, 900), wasStandby: true)
-        bench.context.facts?.unfinishedJob = "rewind"
+        bench.context.facts?.unfinishedJob = .rewind
         bench.turn()
         #expect(bench.starts.isEmpty)
         guard case .clone = bench.jobs.first else {
@@ -215,8 +215,8 @@ import Testing
         #expect(pledge.isStopped && pledge.position == at(2, 900))
     }
 
-    @Test(arguments: ["clone", "clone-complete"])
-    func `a marker left from before its appointment does not silence a former primary (D48, SE4, seed 1185)`(marker: String) {
+    @Test(arguments: [UnfinishedJob.clone, .cloneComplete])
+    func `a marker left from before its appointment does not silence a former primary (D48, SE4, seed 1185)`(marker: UnfinishedJob) {
         let bench = AgentBench("a")
         bench.context.pledgedBallot = FencingToken(2)
         bench.context.state.primary?.phase = .ended
@@ -224,7 +224,7 @@ import Testing
         bench.context.facts?.unfinishedJob = marker
         bench.agent.received(pledgeRequest: FencingToken(2))
         for _ in 0..<4 { bench.turn() }
-        #expect(bench.pledges.isEmpty == (marker == "clone"))
+        #expect(bench.pledges.isEmpty == (marker == .clone))
         // Data that were never appointed still answer nothing before they have streamed.
         let other = AgentBench("b")
         other.context.pledgedBallot = FencingToken(2)

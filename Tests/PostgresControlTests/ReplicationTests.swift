@@ -56,16 +56,26 @@ struct ReplicationTests {
                 #expect(!stopped.isCleanShutdown && !stopped.wasStandby)
                 #expect(stopped.end.timeline == TimelineID(2) && stopped.end.lsn >= written)
                 let idBefore = await old.adapter.facts().dataID
+                let log = old.input.dataDirectory + "/log"
+                try FileManager.default.createDirectory(atPath: log, withIntermediateDirectories: true)
+                try "PANIC\n".write(toFile: log + "/crash.log", atomically: false, encoding: .utf8)
                 var unreachable = new.endpoint
                 unreachable.port = Loopback.freePort()
-                guard case .failed = await old.adapter.perform(.rewind(source: unreachable)) else {
+                guard case .failed(let error) = await old.adapter.perform(.rewind(source: unreachable)) else {
                     Issue.record("a rewind without a source succeeded")
                     return
                 }
-                #expect(await old.adapter.facts().unfinishedJob == "rewind")
+                #expect(error.code == .unavailable)
+                // pg_rewind itself fails, before its first write.
+                let function = "EXECUTE ON FUNCTION pg_read_binary_file(text)"
+                #expect(new.server.query("REVOKE \(function) FROM pgbastion_rewind") != nil)
+                #expect("\(await old.adapter.perform(.rewind(source: new.endpoint)))".contains("could not rewind"))
+                let untouched = await old.adapter.facts()
+                #expect(untouched.unfinishedJob == nil && untouched.dataID == idBefore)
+                #expect(new.server.query("GRANT \(function) TO pgbastion_rewind") != nil)
                 try await old.perform(.rewind(source: new.endpoint))
                 let rewound = await old.adapter.facts()
-                #expect(rewound.unfinishedJob == "rewind-complete" && rewound.dataID != idBefore)
+                #expect(rewound.unfinishedJob == .rewindComplete && rewound.dataID != idBefore)
                 try await old.perform(.prepareStandby(old.settings(following: new)))
                 try await old.start()
                 let returned = await old.streams(from: new.server.port)
@@ -77,7 +87,15 @@ struct ReplicationTests {
                 #expect(old.server.query("SELECT count(*) FROM kept") == "1")
                 #expect(old.server.query("SELECT count(*) FROM lost") == nil)
                 let beside = try FileManager.default.contentsOfDirectory(atPath: old.server.socketDirectory)
-                #expect(beside.contains { $0.hasPrefix("node-1.lost-") })
+                let saved = beside.filter { $0.hasPrefix("node-1.lost-") }.map { old.server.socketDirectory + "/" + $0 }
+                #expect(saved.count == 1, "a repeated rewind saves nothing twice")
+                let lost = try #require(saved.first)
+                #expect(try String(contentsOfFile: lost + "/log/crash.log", encoding: .utf8) == "PANIC\n")
+                #expect(try FileManager.default.contentsOfDirectory(atPath: lost).contains { $0.hasPrefix("0000000200") })
+                let abandoned = old.input.dataDirectory + ".clone-0a1b2c3d"
+                try FileManager.default.createDirectory(atPath: abandoned, withIntermediateDirectories: false)
+                #expect(try await old.adapter.pruneQuarantine(freePercent: 0) == [abandoned])
+                #expect(try await old.adapter.pruneQuarantine(keepingDays: -1, freePercent: 0) == saved)
             }
         }
     }

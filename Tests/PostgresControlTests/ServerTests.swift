@@ -175,7 +175,7 @@ struct ServerTests {
         }
     }
 
-    @Test func `an interrupted clone is visible, and a clone keeps the old data in quarantine`() async {
+    @Test func `a failed clone leaves the old data in force, and a clone keeps the old data in quarantine`() async {
         await #expect(processExitsWith: .success) {
             try await withNodes("node-1", "node-2") { nodes in
                 let (primary, replica) = (nodes[0], nodes[1])
@@ -196,12 +196,12 @@ struct ServerTests {
                 #expect(error.detail?.contains("missing") == true)
                 let refused = await replica.adapter.facts()
                 #expect(refused.unfinishedJob == nil && refused.dataID == own.dataID)
-                // The copy fails: the data stay, the marker tells.
+                // The copy fails: the data stay, and keep their identity.
                 replica.input.copyMethods = [CopyMethod(name: "broken", command: ["/bin/false", "{tablespace}"]), .nothingElse]
                 #expect(await replica.adapter.perform(.clone(source: primary.endpoint, slot: nil)) != .done)
                 replica.input.copyMethods = []
                 let interrupted = await replica.adapter.facts()
-                #expect(interrupted.unfinishedJob == "clone" && interrupted.dataID != own.dataID)
+                #expect(interrupted.unfinishedJob == nil && interrupted.dataID == own.dataID)
                 #expect(interrupted.control?.systemIdentifier == own.control?.systemIdentifier)
 
                 try await replica.join(primary)

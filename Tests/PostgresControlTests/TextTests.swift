@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import PostgresTestKit
 import Testing
 

@@ -86,7 +86,7 @@ extension Daemon {
             do { try await Task.sleep(for: .seconds(15)) } catch { return }
             do throws(BastionError) {
                 for path in try await server.pruneQuarantine() {
-                    effects.log(NodeEvent(.warning, "postgres.old_data_removed", "a replaced data directory was removed", ["path": path]))
+                    effects.log(NodeEvent(.warning, "postgres.old_data_removed", "old data was removed", ["path": path]))
                 }
             } catch {
                 effects.log(NodeEvent(.warning, "postgres.old_data_not_removed", error.message, ["detail": error.detail ?? ""]))

@@ -53,6 +53,20 @@ package struct ReseedPlan: Sendable, Hashable {
         }
     }
 
+    /// D48: this plan's share of a step of the `Replacement`. The copy precedes the point of no return, unless there is no current
+    /// data, or no room for both.
+    package func steps(during phase: Replacement.Step) -> [Step] {
+        let keepsCurrentData: Bool = facts.hasCurrentData && !steps.contains(.deleteCurrentData)
+        return steps.filter { (step: Step) -> Bool in
+            switch step {
+            case .deleteUnfinishedCopy, .deleteOldData: phase == .stage
+            case .copy: phase == (keepsCurrentData ? .stage : .displace)
+            case .deleteCurrentData, .quarantineCurrentData: phase == .displace
+            case .installCopy: phase == .install
+            }
+        }
+    }
+
     /// One line for each step.
     package var lines: [String] { steps.map(describe) }
 

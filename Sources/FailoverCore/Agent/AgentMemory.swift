@@ -111,7 +111,7 @@ struct AgentMemory: Sendable {
             applied = nil
             pledgeFailures = PledgeFailures()
         }
-        if runs { preparedStart = nil }
+        if runs { (preparedStart, rewindFailed) = (nil, false) }
         wasRunning = runs
         if let at = retryAt, c.now.raw >= at.raw { retryAt = nil }
         let streams = c.server?.receiver?.status == "streaming"
@@ -192,8 +192,13 @@ struct AgentMemory: Sendable {
                 copies.failed(source, now)
                 watch.copyFailed(now: now)
             }
+            if case .rewind(let source) = action {
+                // AG19: a source that does not answer is no reason to clone.
+                if error.code == .unavailable { copies.failed(source, now) } else { rewindFailed = true }
+            }
             forgetAttempt(action)
-            if changesData(action) { stopped = nil }
+            // Data that is still in force may have lost its `standby.signal`.
+            if changesData(action) { (stopped, preparedStart) = (nil, nil) }
             if case .checkpoint = action, let id = orderedCheckpoint { directiveResults[id] = .some(error.message) }
             return
         }
@@ -250,7 +255,6 @@ struct AgentMemory: Sendable {
     /// What did not succeed is to be done again.
     private mutating func forgetAttempt(_ action: PostgresAction) {
         switch action {
-        case .rewind: rewindFailed = true
         case .dropCopies: slots.dropFailed()
         case .reserveTimeline: reservedFor = nil
         case .ensureRoles: rolesFor = nil

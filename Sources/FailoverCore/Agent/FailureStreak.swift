@@ -13,12 +13,17 @@ struct FailureStreak: Sendable {
     private(set) var persistentError: String?
     /// Why the latest clone or rewind failed; nil if it succeeded.
     private(set) var copyError: String?
+    /// Another attempt at the latest clone or rewind may succeed: it was not refused, and `pg_rewind` did not reject the data.
+    private(set) var isCopyErrorTransient: Bool = false
 
     mutating func record(action finished: PostgresAction, outcome: PostgresOutcome, now: ClockStamp) {
         var text: String?
-        if case .failed(let error) = outcome { text = error.message + (error.detail.map { ": \($0)" } ?? "") }
+        var code: ErrorCode?
+        if case .failed(let error) = outcome { (text, code) = (error.message + (error.detail.map { ": \($0)" } ?? ""), error.code) }
         switch finished {
-        case .clone, .rewind: copyError = text
+        case .clone:
+            (copyError, isCopyErrorTransient) = (text, code.map { $0 != .preconditionFailed && $0 != .invalidConfiguration } ?? false)
+        case .rewind: (copyError, isCopyErrorTransient) = (text, code == .unavailable)
         default: break
         }
         guard let text else {

@@ -49,7 +49,9 @@ struct FollowWatch: Sendable {
             copyReason = nil
             archiveSince = nil
         }
-        if c.facts?.unfinishedJob == "clone" { dataReplaced(now: c.now) }
+        // Data that awaited a clone was promoted instead.
+        if c.server?.isInRecovery == false { copyReason = nil }
+        if c.facts?.unfinishedJob == .clone { dataReplaced(now: c.now) }
         observeStart(c)
         let reached = c.server.map { max($0.receivedLSN ?? .zero, $0.replayedLSN ?? .zero) }
         guard let reached else { return position = nil }
@@ -136,7 +138,7 @@ struct FollowWatch: Sendable {
         if now.since(first) >= FollowWatch.cloneRefusalTimeout { copyReason = nil }
     }
 
-    /// Also by a clone that began and did not finish, which D48 repeats. A refused clone does not count against the limit.
+    /// Also by a clone that was interrupted past its point of no return, which D48 repeats. A refused clone does not count against the limit.
     mutating func dataReplaced(now: ClockStamp) {
         guard copyReason != nil else { return }
         copyReason = nil

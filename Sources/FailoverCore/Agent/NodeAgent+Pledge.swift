@@ -54,8 +54,8 @@ extension NodeAgent {
 
     /// The marker of a completed job outlives it until the server streams; a server that was appointed before that needs it no
     /// more, and its end of WAL counts (SE4 a).
-    private func servedSinceItsJob(_ c: AgentContext) -> Bool {
-        guard let job = c.facts?.unfinishedJob, job.hasSuffix("-complete"), let data = c.facts?.dataID else { return false }
+    func servedSinceItsJob(_ c: AgentContext) -> Bool {
+        guard let job = c.facts?.unfinishedJob, job.isComplete, let data = c.facts?.dataID else { return false }
         return c.state.synchronous.rules.contains { $0.primary.node == c.me && $0.primary.dataID == data }
     }
 

@@ -6,7 +6,7 @@ extension NodeAgent {
     mutating func promote(_ c: AgentContext) -> [AgentStep] {
         guard let primary = c.state.primary else { return [] }
         if c.facts?.dataDirectory != .present { return fail(primary.token, "D52: the data directory is empty") }
-        if let job = c.facts?.unfinishedJob, !job.hasSuffix("-complete") {
+        if let job = c.facts?.unfinishedJob, !job.isComplete {
             return fail(primary.token, "D48: a \(job) of the data directory was interrupted")
         }
         guard c.guardStatus?.postmasterPID != nil else {

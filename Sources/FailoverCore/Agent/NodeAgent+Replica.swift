@@ -21,7 +21,7 @@ extension NodeAgent {
         if let job = c.facts?.unfinishedJob {
             // D48: what ended well only waits for its first start; whatever was interrupted is never started.
             // One whose source was replaced meanwhile, and that did not fit any more when it ran, begins again.
-            guard job.hasSuffix("-complete") else { return clone(upstream, reason: "D48: the last \(job) did not finish", c) }
+            guard job.isComplete else { return clone(upstream, reason: "D48: the last \(job) did not finish", c) }
             guard memory.completedJobDiverged else { return startAsStandby(wanted, c) }
             return clone(upstream, reason: "the last clone or rewind has diverged from the present primary", c)
         }
@@ -157,7 +157,7 @@ extension NodeAgent {
             return clone(upstream, reason: "\(memory.failure ?? "it has diverged"), and it cannot be rewound: \(detail)", c)
         }
         guard hasCheckpoint(primary, c) else { return [.watchClosely] }
-        return [.act(.rewind(source: upstream))]
+        return memory.copies.isOver(for: upstream, c.now) ? [.act(.rewind(source: upstream))] : []
     }
 
     private mutating func clone(_ primary: PostgresEndpoint, reason: String, _ c: AgentContext) -> [AgentStep] {
@@ -186,7 +186,12 @@ extension NodeAgent {
             guard c.facts?.dataDirectory == .present else { return [.act(.initialize)] }
             return startAsStandby(settings(upstream: nil, c), c)
         }
-        guard c.facts?.dataDirectory == .present, c.facts?.unfinishedJob == nil, c.state.paused == nil else { return [] }
+        guard c.facts?.dataDirectory == .present, c.state.paused == nil else { return [] }
+        if let job = c.facts?.unfinishedJob {
+            // D48: a base backup has the WAL that makes it consistent. Once it runs, it pledges, and an operator can promote it.
+            let isSelfContained: Bool = job == .cloneComplete && c.facts?.needsArchive != true && !servedSinceItsJob(c)
+            return isSelfContained ? startAsStandby(settings(upstream: nil, c), c) : []
+        }
         guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
         // D43: a former primary stays stopped and answers pledges from its files.
         guard stopped.wasStandby else {
@@ -209,12 +214,16 @@ extension NodeAgent {
             memory.reinitialized = false
             memory.failures = FailureStreak()
         }
+        let keptOldData: Bool = memory.failures.copyError != nil && c.facts?.dataDirectory == .present && c.facts?.unfinishedJob == nil
         if let error: String = reinitializationError(c) {
-            memory.directiveResults[directive.id] = "\(error); the node keeps trying: correct the cause, then see `pgbastion status`"
+            memory.directiveResults[directive.id] =
+                keptOldData
+                ? "\(memory.failures.copyError ?? error); the node keeps its data: correct the cause, then repeat the command"
+                : "\(error); the node keeps trying: correct the cause, then see `pgbastion status`"
             return nil
         }
-        if memory.reinitialized {
-            // After a copy that failed before it changed anything, the old data stream again.
+        if memory.reinitialized, !(keptOldData && memory.failures.isCopyErrorTransient) {
+            // After a copy that was refused, the old data stream again.
             let isFollowing: Bool = c.server?.receiver?.status == "streaming" || c.isReplayingArchive
             if isFollowing { memory.directiveResults[directive.id] = .some(memory.failures.copyError) }
             return nil

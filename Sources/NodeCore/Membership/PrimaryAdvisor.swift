@@ -57,7 +57,7 @@ package struct PrimaryAdvisor: Sendable {
     private var newest: NodeName? {
         let positions: [(name: NodeName, end: WALPosition)] = state.dataNodes.compactMap { record in
             guard record.standing == .ready || record.standing == .joining, let end = reports[record.name]?.position,
-                reports[record.name]?.facts?.unfinishedJob?.hasSuffix("-complete") != false,
+                reports[record.name]?.facts?.unfinishedJob?.isComplete != false,
                 state.barrier != nil || state.mayContinueServed(end.timeline)
             else { return nil }
             return (record.name, end)

@@ -111,7 +111,7 @@ struct PausePlanner: RequestPlanner {
         guard let report = observed.fresh(node), report.guardStatus != nil, let facts = report.facts else {
             return .refusal("node.healthy", "node \"\(node)\" does not report", "see `pgbastion status`")
         }
-        if let job = facts.unfinishedJob, !job.hasSuffix("-complete") {
+        if let job = facts.unfinishedJob, !job.isComplete {
             return .refusal("node.healthy", "a \(job) of the data directory of \"\(node)\" was interrupted", "accept another node")
         }
         let found = facts.server?.systemIdentifier ?? facts.systemIdentifier ?? report.stopped?.control.systemIdentifier

@@ -48,7 +48,7 @@ extension RuleTable {
         D45 A rewind target that was not shut down cleanly first runs crash recovery, without archiving
         D46 Unarchived WAL is archived before a rewind
         D47 After a rewind, local configuration files are byte-identical and slots copied from the source are removed
-        D48 A marker is written before a rewind and kept until the server streams; an interrupted rewind leads to a re-clone
+        D48 Data keeps its identity until a clone or rewind passes its point of no return; a later interruption leads to a re-clone
         D49 Replaced data is moved aside, not wiped automatically
         D50 Only one clone runs at a time, into a new directory
         D51 A clone's source is the node named in the directive, a replica tagged clonefrom, or the primary

@@ -112,7 +112,7 @@ extension RuleTable {
         SW6 a switchover starts immediately or is refused
         AG1 a writable server without the current lease is fenced
         AG2 data with another system identifier is never started
-        AG3 data left by an interrupted rewind or clone is never started
+        AG3 data that an interrupted rewind or clone has changed is never started
         AG4 a node with an empty data directory is cloned; if it holds the lease, it releases it
         AG5 the bootstrapping node's data becomes the cluster's data
         AG6 the node to be promoted starts as a standby and is promoted under its lease

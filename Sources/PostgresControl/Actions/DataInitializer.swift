@@ -29,14 +29,7 @@ actor DataInitializer: ServerComponent {
             return .recovered(try await restore.intoDataDirectory(reporter: reporter))
         }
         guard let staged = try StagedDirectory(input) else { return .done }
-        do {
-            try await makeNew(staged.path, walDirectory: staged.walDirectory)
-        } catch {
-            try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
-            try staged.delete()
-            throw error
-        }
-        try staged.putInPlace()
+        try await staged.fill { () throws(BastionError) in try await makeNew(staged.path, walDirectory: staged.walDirectory) }
         return .done
     }
 

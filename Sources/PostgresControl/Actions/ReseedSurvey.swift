@@ -84,7 +84,7 @@ actor ReseedSurvey {
         }
         found.facts.copyBytes = copyBytes
         found.facts.hasCurrentData = DataDirectory.state(place.path) == .present
-        found.facts.unfinishedCopies = try unfinishedCopies(of: place)
+        found.facts.unfinishedCopies = try place.unfinishedCopies(on: knownPlaces(of: place))
         found.facts.quarantined = []
         found.facts.fileSystems = usage.fileSystems(currentBytes: [:], reclaimedBytes: [:])
         guard CopySpace.isShort(facts: found.facts) else { return found }
@@ -120,15 +120,6 @@ actor ReseedSurvey {
         let present: [OutsidePlace] = try OutsidePlace.all(of: place.path)
         guard DataDirectory.state(place.path) != .present, let old = try place.quarantined().last else { return present }
         return try present + OutsidePlace.all(of: old).filter { known in !present.contains { $0.name == known.name } }
-    }
-
-    private func unfinishedCopies(of place: DataPlace) throws(BastionError) -> [String] {
-        var paths: [String] = try place.unfinishedCopies()
-        for disk in try knownPlaces(of: place) {
-            let names: [String] = try DurableFiles.list(disk.path) ?? []
-            paths += names.filter { OwnedPath.Purpose.clone.matches(name: $0, prefix: DataPlace.inner) }.map { disk.path + "/" + $0 }
-        }
-        return paths
     }
 
     private func currentEntries(of place: DataPlace) throws(BastionError) -> [String] {

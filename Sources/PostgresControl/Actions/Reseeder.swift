@@ -1,8 +1,21 @@
 import ClusterModel
 import DataCore
 
-/// Replaces the data directory by a copy. It executes a `ReseedPlan`, and deletes only what the plan names.
+/// Replaces the data directory by a copy. It executes a `ReseedPlan` as a `Replacement`, and deletes only what the plan names.
 actor Reseeder: ServerComponent {
+    private struct Attempt {
+        let found: ReseedSurvey.Findings
+        let plan: ReseedPlan
+        let watcher: CloneWatcher
+
+        init(found: ReseedSurvey.Findings, reporter: JobReporter) throws(BastionError) {
+            self.found = found
+            plan = try found.plan()
+            watcher = CloneWatcher(found.job, reporter: reporter)
+        }
+    }
+
+    private static let unfinishedCopyReason: String = "the copy of an interrupted clone"
     let server: LocalServer
     private let configuration: ConfigurationKeeper
     private let adopter: ConfigurationAdopter
@@ -18,44 +31,89 @@ actor Reseeder: ServerComponent {
         survey = ReseedSurvey(input: server.input)
     }
 
-    /// AG16. Nothing is marked or deleted until the plan stands, so after a refusal the old data can be started again.
+    /// AG16. `pg_basebackup` may announce more than the source told, and another cluster tells nothing. Then the plan is made once more.
     func clone(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64?, reporter: JobReporter) async throws(BastionError) {
+        var attempt: Attempt?
+        let journal: JobJournal = try JobJournal(kind: .clone, input: input)
+        do {
+            try await replace(journal: journal, reporter: reporter) { () throws(BastionError) -> Attempt in
+                let first: Attempt = try await inspect(
+                    source: source, slot: slot, keepOldSeconds: keepOldSeconds, journal: journal, reporter: reporter)
+                attempt = first
+                return first
+            }
+        } catch {
+            guard let attempt, let bytes = attempt.watcher.unfitBytes else { throw error }
+            let second: Attempt = try Attempt(found: await survey.remeasured(attempt.found, copyBytes: bytes), reporter: reporter)
+            guard second.plan.deletesData else { throw error }
+            try await replace(journal: journal, reporter: reporter) { () throws(BastionError) -> Attempt in second }
+        }
+    }
+
+    private func replace(
+        journal initial: JobJournal, reporter: JobReporter, inspect: () async throws(BastionError) -> Attempt
+    ) async throws(BastionError) {
+        var journal: JobJournal = initial
+        var inspected: Attempt?
+        var method: CopyMethod?
+        // Staging records what it learns about the copy's configuration in this file.
+        let adopted: String? = try DurableFiles.read(input.adoptedFile)
+        try await Replacement().run { (step: Replacement.Step) throws(BastionError) in
+            guard let attempt: Attempt = inspected else {
+                inspected = try await inspect()
+                return
+            }
+            switch step {
+            case .inspect: break
+            case .stage, .displace, .install:
+                for part in attempt.plan.steps(during: step) {
+                    method = try await execute(step: part, of: attempt, reporter: reporter) ?? method
+                }
+            case .record(let stage): try journal.record(stage, method: method?.isBaseBackup == false ? method?.name : nil)
+            case .verify: try DataDirectory.verify(input.dataDirectory, major: nil)
+            case .retire:
+                try LocalFiles(input).deleteSaved()
+                try Quarantine(input).remember(keepSeconds: nil)
+            case .revert: try journal.revert()
+            case .discard:
+                try attempt.found.job.deleteCopy(with: TreeDeleter(input))
+                if let adopted {
+                    try DurableFiles.update(adopted, at: input.adoptedFile)
+                } else {
+                    try DurableFiles.remove(input.adoptedFile)
+                }
+            }
+        }
+    }
+
+    /// Deletes nothing until the plan stands.
+    private func inspect(
+        source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64?, journal: JobJournal, reporter: JobReporter
+    ) async throws(BastionError) -> Attempt {
         try requireStopped()
         try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         try DataPlace(input.dataDirectory).requireRights()
-        let former: JobMarker? = try JobMarker.read(input.markerFile)
-        let keepSeconds: UInt64? = try Quarantine(input).keepSeconds(requested: keepOldSeconds, after: former)
+        let keepSeconds: UInt64? = try Quarantine(input).keepSeconds(requested: keepOldSeconds, after: journal.former)
         var isPrepared: Bool = true
         // An unfinished copy may fill the disk, so a failure counts only after that is deleted.
         do { try writeRequestFiles(keepSeconds: keepSeconds) } catch { isPrepared = false }
         try requirePasswords(for: source)
-        let identity: DataIdentity = DataIdentity.drawn()
         var found: ReseedSurvey.Findings = try await survey.findings(
-            source: source, slot: slot, keepOldSeconds: keepSeconds, id: identity.id.short)
-        let plan: ReseedPlan = try found.plan()
-        try deleteUnfinishedCopies(plan: plan)
+            source: source, slot: slot, keepOldSeconds: keepSeconds, id: journal.id)
+        // If the last copy never streamed, the node's own files may be why.
+        found.job.keepsLocalFiles = journal.former?.job != .cloneComplete
+        let attempt: Attempt = try Attempt(found: found, reporter: reporter)
+        try deleteUnfinishedCopies(plan: attempt.plan)
         if !isPrepared { try writeRequestFiles(keepSeconds: keepSeconds) }
         if source.isOutside, let slot { try await SourceServer(endpoint: source, input: input).create(slot: slot) }
         await archiver.archiveBeforeCopy(reporter)
-
-        if former?.isComplete != false { try LocalFiles(input).deleteSaved() }
-        var marker: JobMarker = JobMarker(kind: .clone, id: identity.id.short, isComplete: false)
-        try marker.write(input.markerFile)
-        try identity.write(input.dataIDFile)
+        if !journal.followsInterruptedJob { try LocalFiles(input).deleteSaved() }
         try store.writePassfiles(forReceiver: false)
-        // If the last copy never streamed, the node's own files may be why.
-        found.job.keepsLocalFiles = former?.kind != .clone || former?.isComplete == false
         for method in found.facts.methods {
             guard let program = method.missingProgram else { continue }
             reporter.gaveUp(method.name, BastionError(.invalidConfiguration, "could not find \"\(program)\""))
         }
-        let method: CopyMethod? = try await executeOrReplan(plan: plan, found: found, reporter: reporter)
-        try LocalFiles(input).deleteSaved()
-        try DurableFiles.remove(input.recoveredPointFile)
-        try Quarantine(input).remember(keepSeconds: nil)
-        marker.isComplete = true
-        marker.method = method?.isBaseBackup == false ? method?.name : nil
-        try marker.write(input.markerFile)
+        return attempt
     }
 
     /// D49: nothing is wiped; the directory gets another name and keeps the reason beside its files.
@@ -76,7 +134,7 @@ actor Reseeder: ServerComponent {
 
     private func deleteUnfinishedCopies(plan: ReseedPlan) throws(BastionError) {
         for case .deleteUnfinishedCopy(let path) in plan.steps {
-            try TreeDeleter(input).delete(generated: path, reason: "the copy of an interrupted clone")
+            try TreeDeleter(input).delete(generated: path, reason: Reseeder.unfinishedCopyReason)
         }
     }
 
@@ -89,54 +147,35 @@ actor Reseeder: ServerComponent {
             hint: "copy its secrets.json to \(input.secretsFile)")
     }
 
-    /// `pg_basebackup` may announce more than the source told, and another cluster tells nothing. Then the plan is made once more.
-    private func executeOrReplan(plan: ReseedPlan, found: ReseedSurvey.Findings, reporter: JobReporter) async throws(BastionError)
-        -> CopyMethod?
-    {
-        let watcher: CloneWatcher = CloneWatcher(found.job, reporter: reporter)
-        do {
-            return try await execute(plan: plan, found: found, watcher: watcher, reporter: reporter)
-        } catch {
-            guard let bytes = watcher.unfitBytes else { throw error }
-            let second: ReseedPlan = try await survey.remeasured(found, copyBytes: bytes).plan()
-            guard second.deletesData else { throw error }
-            try deleteUnfinishedCopies(plan: second)
-            return try await execute(plan: second, found: found, watcher: CloneWatcher(found.job, reporter: reporter), reporter: reporter)
-        }
-    }
-
-    /// - Returns: The method that made the copy.
-    private func execute(
-        plan: ReseedPlan, found: ReseedSurvey.Findings, watcher: CloneWatcher, reporter: JobReporter
-    ) async throws(BastionError) -> CopyMethod? {
-        let job: CloneJob = found.job
+    /// - Returns: The method that made the copy, if this step makes it.
+    private func execute(step: ReseedPlan.Step, of attempt: Attempt, reporter: JobReporter) async throws(BastionError) -> CopyMethod? {
+        let job: CloneJob = attempt.found.job
         let place: DataPlace = DataPlace(input.dataDirectory)
         let quarantine: Quarantine = Quarantine(input)
         let reason: String = "old data: --keep-old 0, and the disk has no room for both copies"
-        var method: CopyMethod?
-        for step in plan.steps {
-            switch step {
-            case .deleteUnfinishedCopy: break  // Done before the first write.
-            case .deleteOldData(let path):
-                try quarantine.delete(path: path, reason: reason)
-                reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(path)\" to make room (--keep-old 0)"))
-            case .deleteCurrentData:
-                try LocalFiles(input).save(beforeRewind: false)
-                // Moved aside first, so that an interruption leaves no half data directory.
-                try quarantine.delete(path: try quarantine.admitDataDirectory(), reason: reason)
-                reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(place.path)\" to make room (--keep-old 0)"))
-            case .copy(let names):
-                method = try await copy(found: found, methodNames: names, watcher: watcher, reporter: reporter)
-                if job.keepsLocalFiles { try await keepLocalFiles(inCopy: job.target, reporter: reporter) }
-                try await makeStandby(of: job.target)
-            case .quarantineCurrentData(let seconds):
-                if DataDirectory.state(place.path) == .present { try quarantine.admitDataDirectory(keepSeconds: seconds) }
-            case .installCopy:
-                for disk in job.disks where DurableFiles.exists(disk.copy) { try disk.place.settle(disk.copy, of: job.target) }
-                try place.settle(job.target)
-            }
+        switch step {
+        case .deleteUnfinishedCopy(let path): try TreeDeleter(input).delete(generated: path, reason: Reseeder.unfinishedCopyReason)
+        case .deleteOldData(let path):
+            try quarantine.delete(path: path, reason: reason)
+            reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(path)\" to make room (--keep-old 0)"))
+        case .deleteCurrentData:
+            try LocalFiles(input).save(beforeRewind: false)
+            // Moved aside first, so that an interruption leaves no half data directory.
+            try quarantine.delete(path: try quarantine.admitDataDirectory(), reason: reason)
+            reporter.gaveUp("old data", BastionError(.preconditionFailed, "deleted \"\(place.path)\" to make room (--keep-old 0)"))
+        case .copy(let names):
+            let method: CopyMethod = try await copy(found: attempt.found, methodNames: names, watcher: attempt.watcher, reporter: reporter)
+            if job.keepsLocalFiles { try await keepLocalFiles(inCopy: job.target, reporter: reporter) }
+            try await makeStandby(of: job.target)
+            return method
+        case .quarantineCurrentData(let seconds):
+            if DataDirectory.state(place.path) == .present { try quarantine.admitDataDirectory(keepSeconds: seconds) }
+        case .installCopy:
+            try DurableFiles.remove(input.recoveredPointFile)
+            for disk in job.disks where DurableFiles.exists(disk.copy) { try disk.place.settle(disk.copy, of: job.target) }
+            try place.settle(job.target)
         }
-        return method
+        return nil
     }
 
     private func copy(

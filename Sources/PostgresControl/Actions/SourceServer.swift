@@ -115,6 +115,11 @@ struct SourceServer: Sendable {
         }
     }
 
+    /// Fails unless the rewind user can connect, which it cannot while all connection slots are taken.
+    func requireSession() async throws(BastionError) {
+        do { _ = try await query("SELECT 1") } catch { throw error.error("could not connect to \"\(endpoint.node)\"") }
+    }
+
     func require(slot: String) async throws(BastionError) {
         let question: String = "SELECT 1 FROM pg_replication_slots WHERE slot_name = \(ServerWorker.literal(slot))"
         let found: String?

@@ -37,6 +37,17 @@ enum DataDirectory {
         }
     }
 
+    /// After a replacement: the directory has a version and a control file.
+    ///
+    /// - Parameter major: nil accepts any version.
+    static func verify(_ path: String, major: Int?) throws(BastionError) {
+        guard let found: DataVersion = dataVersion(path) else {
+            throw BastionError(.corrupt, "the new data directory \"\(path)\" is incomplete", detail: "it lacks PG_VERSION or pg_control")
+        }
+        guard let major, found.major != major else { return }
+        throw BastionError(.corrupt, "the new data directory \"\(path)\" has version \(found.major) instead of \(major)")
+    }
+
     /// Whether `postmaster.pid` names a living process that works in this directory. The file alone proves nothing (D61).
     static func hasPostmaster(_ path: String) -> Bool { postmasterPID(path) != nil }
 

@@ -31,9 +31,19 @@ struct DataPlace: Sendable {
     func quarantined() throws(BastionError) -> [String] { try all(for: .quarantine) }
 
     /// What an interrupted clone, restore or initdb left.
-    func unfinishedCopies() throws(BastionError) -> [String] {
+    func unfinishedCopies(on disks: [OutsidePlace] = []) throws(BastionError) -> [String] {
         let staged = [aside(DataPlace.stagingName), path + "/" + DataPlace.madeName].filter(DurableFiles.exists)
-        return try staged + all(for: .clone)
+        return try staged + clones(on: disks)
+    }
+
+    /// The copies of clones, on the data directory's own disk and on `disks`.
+    func clones(on disks: [OutsidePlace]) throws(BastionError) -> [String] {
+        var paths: [String] = try all(for: .clone)
+        for disk in disks {
+            let names: [String] = try DurableFiles.list(disk.path) ?? []
+            paths += names.filter { OwnedPath.Purpose.clone.matches(name: $0, prefix: DataPlace.inner) }.map { disk.path + "/" + $0 }
+        }
+        return paths
     }
 
     /// Safety: only exact names count, since an operator's own directories may lie beside the data directory.

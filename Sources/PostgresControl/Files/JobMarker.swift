@@ -1,7 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 
-/// Lies beside the data directory from before a clone or rewind begins until the server streams again (D48).
+/// Lies beside the data directory from the point of no return of a clone or rewind until the server streams again (D48).
 struct JobMarker: Codable, Sendable {
     enum Kind: String, Codable { case clone, rewind }
     var kind: Kind
@@ -12,8 +12,12 @@ struct JobMarker: Codable, Sendable {
     /// Which of `postgresql.clone.methods` made the copy; nil: `pg_basebackup`.
     var method: String?
 
-    /// As `PostgresFacts.unfinishedJob` shows it: `clone`, `rewind`, `clone-complete`, `rewind-complete`.
-    var description: String { isComplete ? "\(kind.rawValue)-complete" : kind.rawValue }
+    var job: UnfinishedJob {
+        switch kind {
+        case .clone: isComplete ? .cloneComplete : .clone
+        case .rewind: isComplete ? .rewindComplete : .rewind
+        }
+    }
 
     static func read(_ path: String) throws(BastionError) -> JobMarker? {
         guard let text = try DurableFiles.read(path) else { return nil }
@@ -28,7 +32,7 @@ struct JobMarker: Codable, Sendable {
 /// The data id and the directory it was drawn for (SE1). A directory that somebody replaced gets a new one.
 struct DataIdentity: Codable, Sendable {
     var id: DataID
-    /// Inode of the directory; nil from the beginning of a clone or rewind until the directory is seen complete.
+    /// Inode of the directory; nil from the point of no return of a replacement until the directory is seen complete.
     var inode: UInt64?
 
     static func read(_ path: String) throws(BastionError) -> DataIdentity? {

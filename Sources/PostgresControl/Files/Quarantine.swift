@@ -137,7 +137,7 @@ struct Quarantine: Sendable {
         for part in try parts(of: path) + [path] { try deleter.delete(generated: part, reason: reason) }
     }
 
-    private static func isLow(disk path: String, minimumFreePercent percent: UInt64) -> Bool {
+    static func isLow(disk path: String, minimumFreePercent percent: UInt64) -> Bool {
         var status: statvfs = statvfs()
         guard statvfs(path, &status) == 0 else { return false }
         return UInt64(status.f_bavail) * 100 < UInt64(status.f_blocks) * percent

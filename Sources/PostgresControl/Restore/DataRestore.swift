@@ -84,7 +84,7 @@ package struct DataRestore: Sendable {
         let backup = try await BackupCatalog.backup(for: plan, tool: tool)
         tool.values[.backup] = backup?.label.map { [$0] }
         var places: [OutsidePlace] = []
-        do {
+        return try await staged.fill { () throws(BastionError) -> RecoveredPoint in
             for space in backup?.tablespaces ?? [] { places.append(try stage(space, for: &tool)) }
             let start = time(nil)
             let settings = try await fetch(with: tool, reporter: reporter)
@@ -99,12 +99,9 @@ package struct DataRestore: Sendable {
             try AutoConfiguration.delete(["recovery_min_apply_delay"], in: staged.path)
             if !keepsArchiving { try disableArchiving(in: staged.path) }
             try RestoredData(input: input).record(point, of: staged.path)
-            try staged.putInPlace()
             return point
-        } catch {
-            try staged.delete()
+        } discard: { () throws(BastionError) in
             for place in places { try deleteStagedTablespace(in: place) }
-            throw error
         }
     }
 

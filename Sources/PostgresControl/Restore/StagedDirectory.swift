@@ -1,12 +1,12 @@
 import ClusterModel
+import DataCore
 
 /// A new data directory that is built beside its final place and renamed when it is complete (AG4).
 struct StagedDirectory: Sendable {
     let path: String
     private let place: DataPlace
     private let walDisk: OutsidePlace?
-    private let dataIDFile: String
-    private let deleter: TreeDeleter
+    private let input: PostgresSettingsInput
 
     /// Where the WAL is staged if it has a disk of its own.
     var walDirectory: String? { walDisk?.aside("init") }
@@ -21,8 +21,7 @@ struct StagedDirectory: Sendable {
         }
         path = place.aside(DataPlace.stagingName)
         walDisk = try OutsidePlace.all(of: place.path).first
-        dataIDFile = input.dataIDFile
-        deleter = TreeDeleter(input)
+        self.input = input
         try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         try delete()
         try DurableFiles.makeDirectory(DurableFiles.parent(of: path), mode: 0o755)
@@ -31,19 +30,39 @@ struct StagedDirectory: Sendable {
         for file in [input.markerFile, input.recoveredPointFile] { try DurableFiles.remove(file) }
     }
 
-    func delete() throws(BastionError) {
+    private func delete() throws(BastionError) {
         for staged in [path, walDirectory].compactMap({ $0 }) {
-            try deleter.delete(generated: staged, reason: "an unfinished data directory")
+            try TreeDeleter(input).delete(generated: staged, reason: "an unfinished data directory")
         }
     }
 
-    func putInPlace() throws(BastionError) {
-        // Drawn before the directory is there; whoever sees the directory first binds the id to it.
-        try DataIdentity.drawn().write(dataIDFile)
-        if let walDisk, let walDirectory { try walDisk.settle(walDirectory, of: path) }
-        guard place.isFixed else { return try place.settle(path) }
-        let complete = place.path + "/" + DataPlace.madeName
-        try DurableFiles.move(path, to: complete)
-        try place.settle(complete)
+    /// Builds the directory and puts it in place, as a `Replacement` without old data. Its journal is the directory's name.
+    ///
+    /// - Parameter discard: Deletes what a failed `build` left in other places.
+    func fill<Value: Sendable>(
+        isolation: isolated (any Actor)? = #isolation, build: () async throws(BastionError) -> Value,
+        discard: () throws(BastionError) -> Void = { () throws(BastionError) in }
+    ) async throws(BastionError) -> Value {
+        // In a fixed place the files are moved one by one, so the name tells the next attempt to complete that.
+        let complete: String = place.isFixed ? place.path + "/" + DataPlace.madeName : path
+        var value: Value?
+        try await Replacement().run(isolation: isolation) { (step: Replacement.Step) throws(BastionError) in
+            switch step {
+            case .stage: value = try await build()
+            // Drawn before the directory is there; whoever sees the directory first binds the id to it.
+            case .record(.committed): try DataIdentity.drawn().write(input.dataIDFile)
+            case .displace: if let walDisk, let walDirectory { try walDisk.settle(walDirectory, of: path) }
+            case .record(.installing): if complete != path { try DurableFiles.move(path, to: complete) }
+            case .install: try place.settle(complete)
+            case .verify: try DataDirectory.verify(place.path, major: nil)
+            case .discard:
+                try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
+                try delete()
+                try discard()
+            case .inspect, .record(.installed), .retire, .revert: break
+            }
+        }
+        guard let value else { preconditionFailure("\"\(place.path)\" was installed without being built") }
+        return value
     }
 }

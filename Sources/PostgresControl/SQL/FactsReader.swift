@@ -62,12 +62,12 @@ actor FactsReader {
         do {
             facts.upgrade = try UpgradeJournal.read(input: input)?.progress
             let marker = try JobMarker.read(input.markerFile)
-            facts.unfinishedJob = marker?.description
+            facts.unfinishedJob = marker?.job
             if marker?.isComplete == true, marker?.method != nil { facts.needsArchive = true }
             facts.dataID = try dataID(facts.dataDirectory, hasRunningJob: marker?.isComplete == false)
         } catch {
             // An unreadable marker is as good as an unfinished job: the directory must not be started.
-            facts.unfinishedJob = "unreadable"
+            facts.unfinishedJob = .unreadable
         }
         if facts.dataDirectory == .present { await readServer(into: &facts) } else { probe.disable() }
         await look.complete(&facts)

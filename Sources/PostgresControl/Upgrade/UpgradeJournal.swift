@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 /// One node's record of a major upgrade: how far its files are, and what is needed to put them back while the data directory is aside.
 /// Each stage is written before the work that it announces.
@@ -39,6 +40,24 @@ struct UpgradeJournal: Codable, Sendable {
     static func read(input: PostgresSettingsInput) throws(BastionError) -> UpgradeJournal? {
         guard let text: String = try DurableFiles.read(input.upgradeJournalFile) else { return nil }
         return try OwnJSON.decode(UpgradeJournal.self, text, input.upgradeJournalFile)
+    }
+
+    /// nil before the point of no return.
+    var replacementStage: Replacement.Stage? {
+        switch progress.stage {
+        case .prepared: nil
+        case .retiring: .committed
+        case .installing: .installing
+        case .installed: .installed
+        }
+    }
+
+    mutating func record(_ stage: Replacement.Stage, input: PostgresSettingsInput) throws(BastionError) {
+        switch stage {
+        case .committed: try write(stage: .retiring, input: input)
+        case .installing: try write(stage: .installing, input: input)
+        case .installed: try write(stage: .installed, input: input)
+        }
     }
 
     mutating func write(stage: UpgradeProgress.Stage, input: PostgresSettingsInput) throws(BastionError) {

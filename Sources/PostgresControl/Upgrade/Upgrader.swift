@@ -25,8 +25,8 @@ actor Upgrader: ServerComponent {
         }
         switch step {
         case .prepare: try await prepare(upgrade: upgrade)
-        case .convert: try await convert(upgrade: upgrade)
-        case .link(let source): try await link(upgrade: upgrade, source: source)
+        case .convert: try await replace(upgrade: upgrade, source: nil)
+        case .link(let source): try await replace(upgrade: upgrade, source: source)
         case .interrupt: try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         case .restore: try restore(upgrade: upgrade)
         case .quarantine: try await quarantine(upgrade: upgrade)
@@ -63,46 +63,54 @@ actor Upgrader: ServerComponent {
         try journal.write(stage: .prepared, input: input)
     }
 
-    private func convert(upgrade: PostgresUpgrade) async throws(BastionError) {
+    /// The primary converts its data with `pg_upgrade`. A replica links its files, beside the old ones.
+    ///
+    /// - Parameter source: The upgraded primary; nil on the primary itself.
+    private func replace(upgrade: PostgresUpgrade, source: PostgresEndpoint?) async throws(BastionError) {
         var journal: UpgradeJournal = try requireJournal(of: upgrade)
         // The servers that `pg_upgrade` starts may have been killed with it.
-        guard journal.progress.stage != .retiring else { throw BastionError(.failed, "pg_upgrade was interrupted") }
-        if journal.progress.stage == .prepared {
-            journal = try await beginSwap(upgrade: upgrade)
-            let programs: String = try await input.programs.find(major: upgrade.to, preferred: nil)
-            let tools: UpgradePrograms = try await UpgradePrograms(newPrograms: programs, parameters: parameters)
-            let swap: VersionSwap = VersionSwap(input: input, journal: journal)
-            let (old, new): (String, String) = (swap.directory(.old), swap.directory(.new))
-            // The guard would take a server in the data directory for one that somebody started by hand.
-            try journal.write(stage: .retiring, input: input)
-            try swap.putAside(as: .old)
-            try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link)
-            try swap.flushNew()
-            try ManifestWriter(upgrade: upgrade, oldVersion: journal.from, old: old, new: new).write()
-            try copyConfiguration(into: new)
-            try journal.write(stage: .installing, input: input)
+        guard let replacement = Replacement(resuming: journal.replacementStage, isDisplacementRepeatable: source != nil) else {
+            throw BastionError(.failed, "pg_upgrade was interrupted")
         }
-        try install(journal: journal)
+        var tools: UpgradePrograms?
+        try await replacement.run { (step: Replacement.Step) throws(BastionError) in
+            let swap: VersionSwap = VersionSwap(input: input, journal: journal)
+            switch step {
+            case .inspect:
+                journal = try await beginSwap(upgrade: upgrade)
+                guard source == nil else { return }
+                let programs: String = try await input.programs.find(major: upgrade.to, preferred: nil)
+                tools = try await UpgradePrograms(newPrograms: programs, parameters: parameters)
+            case .stage: if let source { try await link(swap: swap, source: source) }
+            case .record(let stage): try journal.record(stage, input: input)
+            case .displace:
+                // Before `pg_upgrade`: the guard would take a server in the data directory for one that somebody started by hand.
+                try swap.putAside(as: .old)
+                if let tools { try await convert(upgrade: upgrade, swap: swap, tools: tools) }
+            case .install: try swap.installNew()
+            case .verify: try DataDirectory.verify(input.dataDirectory, major: upgrade.to)
+            case .retire: break  // The old data stays until the upgrade is finalized.
+            case .revert: try journal.write(stage: .prepared, input: input)
+            case .discard: if source != nil { try swap.deleteNew() }
+            }
+        }
     }
 
-    private func link(upgrade: PostgresUpgrade, source: PostgresEndpoint) async throws(BastionError) {
-        var journal: UpgradeJournal = try requireJournal(of: upgrade)
-        if journal.progress.stage == .prepared {
-            journal = try await beginSwap(upgrade: upgrade)
-            let swap: VersionSwap = VersionSwap(input: input, journal: journal)
-            try swap.deleteNew()
-            try store.writePassfiles(forReceiver: nil)
-            let session: SQLSession = SourceServer(endpoint: source, input: input).session(user: input.rewindUser)
-            try await ReplicaLinker(swap: swap, source: session).build()
-            await session.close()
-            try copyConfiguration(into: swap.directory(.new))
-            try journal.write(stage: .retiring, input: input)
-        }
-        if journal.progress.stage == .retiring {
-            try VersionSwap(input: input, journal: journal).putAside(as: .old)
-            try journal.write(stage: .installing, input: input)
-        }
-        try install(journal: journal)
+    private func convert(upgrade: PostgresUpgrade, swap: VersionSwap, tools: UpgradePrograms) async throws(BastionError) {
+        let (old, new): (String, String) = (swap.directory(.old), swap.directory(.new))
+        try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link)
+        try swap.flushNew()
+        try ManifestWriter(upgrade: upgrade, oldVersion: swap.journal.from, old: old, new: new).write()
+        try copyConfiguration(into: new)
+    }
+
+    private func link(swap: VersionSwap, source: PostgresEndpoint) async throws(BastionError) {
+        try swap.deleteNew()
+        try store.writePassfiles(forReceiver: nil)
+        let session: SQLSession = SourceServer(endpoint: source, input: input).session(user: input.rewindUser)
+        try await ReplicaLinker(swap: swap, source: session).build()
+        await session.close()
+        try copyConfiguration(into: swap.directory(.new))
     }
 
     /// Verifies the stopped server, and saves what the new data directory takes over from it.
@@ -115,6 +123,7 @@ actor Upgrader: ServerComponent {
         var journal: UpgradeJournal = try UpgradeJournal(upgrade: upgrade, input: input)
         try journal.write(stage: .prepared, input: input)
         try ExternalConfiguration(input: input).remember(layout: try layout())
+        try LocalFiles(input).deleteSaved()
         try LocalFiles(input).save(beforeRewind: false)
         return journal
     }
@@ -126,13 +135,6 @@ actor Upgrader: ServerComponent {
         }
         try LocalFiles(input).restore(intoCopy: directory, withConfiguration: true)
         try LocalFiles(input).deleteSaved()
-    }
-
-    private func install(journal: UpgradeJournal) throws(BastionError) {
-        guard journal.progress.stage == .installing else { return }
-        var journal: UpgradeJournal = journal
-        try VersionSwap(input: input, journal: journal).installNew()
-        try journal.write(stage: .installed, input: input)
     }
 
     private func analyze() async throws(BastionError) {

@@ -1,9 +1,9 @@
 import ClusterModel
 
 /// Where two histories part.
-enum TimelineFork {
+package enum TimelineFork {
     /// The newest common timeline and the last common position; nil when they have no timeline in common.
-    static func find(
+    package static func find(
         _ a: [TimelineSwitch], _ aTimeline: TimelineID, _ b: [TimelineSwitch], _ bTimeline: TimelineID
     ) -> WALPosition? {
         let endless = LSN(UInt64.max)
