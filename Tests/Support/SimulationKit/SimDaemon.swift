@@ -278,7 +278,7 @@ package final class SimDaemon {
         let duration = machine.postgres.duration(of: action)
         workerBusyUntil = start + duration
         sim.after(start - sim.now, on: process) { [self] in
-            machine.postgres.begin(action)
+            machine.postgres.begin(action, duration: duration)
         }
         sim.after(start + duration - sim.now, on: process) { [self] in
             let outcome = machine.postgres.finish(action)

@@ -118,7 +118,7 @@ final class SimFeatureFaults {
         for machine in sim.machines {
             machine.postgres.promotionObstacle = nil
             machine.postgres.streamStalledUntil = 0
-            machine.postgres.volume?.capacity = 100 * SimVolume.dataBytes
+            machine.postgres.volume.capacity = 100 * SimVolume.dataBytes
         }
         if revertedMachine != nil { followHints() }
     }

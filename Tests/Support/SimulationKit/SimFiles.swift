@@ -36,8 +36,10 @@ struct SimFiles {
     var heldCatalogXmin: [String: UInt32] = [:]
     /// A crash recovery was begun and did not finish.
     var needsRecovery = false
+    /// Changes when a copy replaces the files.
+    var generation: UInt64 = 0
     // Beside the directory.
-    var marker: String?
+    var marker: UnfinishedJob?
     var dataID: DataID?
 
     var timeline: UInt32 { records.last?.timeline ?? 1 }
@@ -60,6 +62,14 @@ struct SimFiles {
             systemIdentifier: systemIdentifier, state: state, timeline: TimelineID(checkpointTimeline),
             checkpointLSN: LSN(flushedEnd), redoLSN: LSN(flushedEnd), minimumRecoveryLSN: LSN(wasStandby ? flushedEnd : 0),
             minimumRecoveryTimeline: TimelineID(wasStandby ? flushedTimeline : 0), hasChecksums: true, logHints: true)
+    }
+
+    var stopped: StoppedServer {
+        var stopped = StoppedServer(
+            control: control, end: WALPosition(timeline: TimelineID(timeline), lsn: LSN(end)),
+            isCleanShutdown: state == .shutDown || state == .shutDownInRecovery, wasStandby: wasStandby, history: history)
+        if !slots.isEmpty { stopped.slots = slots.mapValues { LSN($0.confirmed) } }
+        return stopped
     }
 
     /// The process that wrote ended; the kernel still has what it wrote through `kept`.

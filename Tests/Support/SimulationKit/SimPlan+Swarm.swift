@@ -28,6 +28,7 @@ extension SimPlan {
         if random.chance(0.2) { settings.policy.suspensionTimeout = .seconds(random.int(0...4)) }
         guard !breaksClocks else { return }
         losesMachine = nodes >= 3 && random.chance(0.2)
+        losesSource = !losesMachine && witnesses > 0 && nodes - witnesses == 2
         guard programLevels.isEmpty, settings.policy.suspensionTimeout == PolicySettings().suspensionTimeout, random.chance(0.3) else {
             return
         }

@@ -78,6 +78,8 @@ package struct SimPlan: Sendable {
     package var disturbances: [SimDisturbance] = []
     /// After the faults have healed, one machine is lost for good.
     package var losesMachine = false
+    /// After the faults have healed, the source of a clone or rewind is lost for good.
+    package var losesSource = false
     package var faults: [Fault] = []
     /// The moments at which further faults are injected.
     package var moments: Set<Moment> = []

@@ -21,22 +21,11 @@ extension SimPostgres {
         }
     }
 
-    func begin(_ action: PostgresAction) {
+    func begin(_ action: PostgresAction, duration: Int64) {
         switch action {
-        case .clone, .rewind:
-            guard server == nil else { return }
-            if case .clone(let endpoint, _, let keepOld) = action {
-                cloneRefusal = volume?.beginClone(keepOldSeconds: keepOld, sourceAnswers: source(endpoint) != nil)
-                guard cloneRefusal == nil else { return }
-            }
-            files.dataID = DataID(rawValue: sim.random.wide())
-            if case .rewind = action {
-                files.marker = "rewind"
-                files.isTorn = true
-                files.hasStandbySignal = false
-            } else {
-                files.marker = "clone"
-            }
+        case .clone(let source, _, let keepOld):
+            begin(SimReplacement(self, source: source, isRewind: false, keepOldSeconds: keepOld), staging: duration * 9 / 10)
+        case .rewind(let source): begin(SimReplacement(self, source: source, isRewind: true), staging: duration / 2)
         case .stopReceiver(let settings):
             // The reload reaches the receiver some time before the action sees that it is gone.
             takeSettings(settings)
@@ -47,7 +36,23 @@ extension SimPostgres {
         }
     }
 
+    /// - Parameter staging: How long the steps before the point of no return take.
+    private func begin(_ job: SimReplacement, staging: Int64) {
+        replacement = job
+        job.proceed()
+        sim.after(staging, on: machine.daemon.process) { job.proceed() }
+    }
+
     func finish(_ action: PostgresAction) -> PostgresOutcome {
+        switch action {
+        case .clone, .rewind:
+            defer { replacement = nil }
+            return replacement?.finish() ?? failed("the job never began")
+        default: return finishSingleStep(action)
+        }
+    }
+
+    private func finishSingleStep(_ action: PostgresAction) -> PostgresOutcome {
         if sim.random.chance(sim.plan.actionFailureRate) { return failed("a random failure") }
         switch action {
         case .initialize: return initialize()
@@ -89,9 +94,7 @@ extension SimPostgres {
             guard files.newestKnownTimeline < timeline.rawValue else { return failed("timeline \(timeline) has a history file") }
             files.newestKnownTimeline = timeline.rawValue - 1
         case .inspectStopped: return inspect()
-        case .freeReplay, .awaitPromotion: break
-        case .clone(let source, _, let keepOld): return clone(source, keepOldSeconds: keepOld)
-        case .rewind(let source): return rewind(source)
+        case .freeReplay, .awaitPromotion, .clone, .rewind: break
         case .finishRejoin: files.marker = nil
         case .upgrade: return failed("major upgrades are not simulated")
         case .quarantine:
@@ -157,49 +160,16 @@ extension SimPostgres {
 
     private func inspect() -> PostgresOutcome {
         guard server == nil, files.isPresent else { return failed("the server runs") }
-        var stopped = StoppedServer(
-            control: files.control, end: WALPosition(timeline: TimelineID(files.timeline), lsn: LSN(files.end)),
-            isCleanShutdown: files.state == .shutDown || files.state == .shutDownInRecovery,
-            wasStandby: files.wasStandby, history: files.history)
-        if !files.slots.isEmpty { stopped.slots = files.slots.mapValues { LSN($0.confirmed) } }
-        return .inspected(stopped)
+        return .inspected(files.stopped)
     }
 
     // MARK: Rejoining
 
-    private func source(_ endpoint: PostgresEndpoint) -> SimPostgres? {
+    func source(_ endpoint: PostgresEndpoint) -> SimPostgres? {
         guard let other = sim.machine(endpoint.node), let server = other.postgres.server, server.acceptsSessions,
             sim.network.isConnected(machine.index, other.index)
         else { return nil }
         return other.postgres
-    }
-
-    private func clone(_ endpoint: PostgresEndpoint, keepOldSeconds: UInt64?) -> PostgresOutcome {
-        if let cloneRefusal { return failed(cloneRefusal) }
-        guard server == nil, files.marker == "clone" else { return failed("the server runs") }
-        guard let source = source(endpoint) else { return failed("could not clone from \(endpoint.node)") }
-        volume?.finishClone(keepOldSeconds: keepOldSeconds)
-        let dataID = files.dataID
-        files = source.files
-        files.cut(to: source.files.flushed)
-        (files.settings, files.dataID, files.marker, files.isTorn, files.slots) = (nil, dataID, "clone-complete", false, [:])
-        (files.memberSlots, files.heldCatalogXmin) = ([], [:])
-        (files.hasStandbySignal, files.wasStandby, files.state) = (true, true, .inArchiveRecovery)
-        return .done
-    }
-
-    private func rewind(_ endpoint: PostgresEndpoint) -> PostgresOutcome {
-        guard server == nil, files.marker == "rewind", files.isPresent else { return failed("the server runs") }
-        guard let source = source(endpoint), source.server?.phase == .primary,
-            source.files.checkpointTimeline == source.files.timeline
-        else { return failed("could not rewind to \(endpoint.node)") }
-        let (dataID, settings) = (files.dataID, files.settings)
-        files = source.files
-        files.cut(to: source.files.flushed)
-        (files.settings, files.dataID, files.marker, files.isTorn, files.slots) = (settings, dataID, "rewind-complete", false, [:])
-        (files.memberSlots, files.heldCatalogXmin) = ([], [:])
-        (files.hasStandbySignal, files.wasStandby, files.state) = (true, true, .inArchiveRecovery)
-        return .done
     }
 
     // MARK: Slots

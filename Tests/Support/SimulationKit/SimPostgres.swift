@@ -8,9 +8,10 @@ package final class SimPostgres {
     var files = SimFiles()
     private(set) var server: SimServer?
     private(set) lazy var logicalSlots = SimLogicalSlots(self)
-    private(set) lazy var volume = sim.plan.disks.isEmpty ? nil : SimVolume(self, sim.plan.disks[machine.index])
-    /// Why the running clone was refused.
-    var cloneRefusal: String?
+    private(set) lazy var volume = SimVolume(
+        self, sim.plan.disks.isEmpty ? SimPlan.Disk(copies: 100, isMountPoint: false) : sim.plan.disks[machine.index])
+    /// The running clone or rewind.
+    var replacement: SimReplacement?
     /// What the readiness check reports.
     var promotionObstacle: String?
     /// Of the server that may commit now, as its clients see it.
@@ -32,7 +33,7 @@ package final class SimPostgres {
     init(_ machine: SimMachine) { self.machine = machine }
 
     var summary: String {
-        guard let server else { return "stopped, marker \(files.marker ?? "none"), end \(files.timeline):\(LSN(files.end))" }
+        guard let server else { return "stopped, marker \(files.marker?.rawValue ?? "none"), end \(files.timeline):\(LSN(files.end))" }
         return "\(server.phase), upstream \(server.settings?.upstream?.node.rawValue ?? "none"), end \(files.timeline):\(LSN(files.end))"
     }
 
@@ -50,7 +51,7 @@ package final class SimPostgres {
     func spawn(token: FencingToken?) -> Bool {
         guard files.isPresent, server == nil, !sim.random.chance(sim.plan.startFailureRate) else { return false }
         if files.isTorn {
-            sim.violate("CH14", "\(machine.name) starts a directory with the marker \(files.marker ?? "none")")
+            sim.violate("CH14", "\(machine.name) starts a directory with the marker \(files.marker?.rawValue ?? "none")")
         }
         awaitsRestart = false
         lastPID += 1
@@ -287,7 +288,10 @@ package final class SimPostgres {
         stalledUntil = sim.now + duration
     }
     var isStalledForLong: Bool { sim.now < stalledUntil && sim.now - stalledSince > StorageHealth.stallThreshold.inNanoseconds }
-    func daemonDied() { logicalSlots.daemonDied() }
+    func daemonDied() {
+        replacement = nil
+        logicalSlots.daemonDied()
+    }
 
     // MARK: Promotion
 

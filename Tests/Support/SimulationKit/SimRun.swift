@@ -47,6 +47,7 @@ package struct SimRun: Sendable {
             if isWell, let primary = sim.primary { sim.judgeCommits(on: primary) }
             sim.consumer?.judge()
             if isWell, plan.losesMachine { SimMachineLoss.run(in: sim) }
+            if isWell, plan.losesSource { SimSourceLoss.run(in: sim) }
         }
         if failure != nil { for machine in sim.machines { sim.tell(machine.report) } }
         if let violation = sim.checks.violation { failure = violation.description }
@@ -83,7 +84,7 @@ extension SimMachine {
             "\(name): \(raft.role.rawValue) term \(raft.term) leader \(raft.leader?.description ?? "none") last \(raft.lastIndex) commit \(raft.commitIndex) "
             + "durable \(raft.durableIndex) first \(raft.firstIndex) frozen \(daemon.process.isFrozen) progress \(progress); "
             + "clock rate \(clock.rate); "
-            + "guard \(guardText ?? "none"); postgres \(postgres.summary); marker \(postgres.files.marker ?? "none"); "
+            + "guard \(guardText ?? "none"); postgres \(postgres.summary); marker \(postgres.files.marker?.rawValue ?? "none"); "
             + "primary \(node.state.primary?.node.rawValue ?? "none") \(node.state.primary?.phase.rawValue ?? ""); pledged \(node.pledgedBallot); "
             + "operation \(node.state.operation?.phase.rawValue ?? "none") paused \(node.state.paused != nil) rules \(node.state.synchronous.rules.map { "\($0.token):\($0.primary.node):\($0.required)/\($0.members.map(\.node.rawValue))" }) \(node.policy.explanation) standing \(node.state.sortedNodes.map(\.standing.rawValue)); route \(daemon.route.primary?.node.rawValue ?? "none")"
     }

@@ -13,8 +13,6 @@ final class SimVolume {
     var capacity: UInt64
     private let isMountPoint: Bool
     private var quarantined: [OldData] = []
-    /// The steps that follow the copy.
-    private var remainingSteps: ArraySlice<ReseedPlan.Step> = []
 
     init(_ postgres: SimPostgres, _ disk: SimPlan.Disk) {
         self.postgres = postgres
@@ -25,28 +23,16 @@ final class SimVolume {
     private var now: Int64 { sim.now / seconds(1) }
     private var usedBytes: UInt64 { UInt64(quarantined.count + (postgres.files.isPresent ? 1 : 0)) * SimVolume.dataBytes }
 
-    /// Plans, and executes the steps before the copy.
-    ///
-    /// - Returns: Why nothing was done.
-    func beginClone(keepOldSeconds: UInt64?, sourceAnswers: Bool) -> String? {
+    func plan(keepOldSeconds: UInt64?, sourceAnswers: Bool) throws(ReseedPlan.Refusal) -> ReseedPlan {
         deleteExpiredData()
-        let plan: ReseedPlan
-        do { plan = try ReseedPlan(facts: facts(keepOldSeconds: keepOldSeconds, sourceAnswers: sourceAnswers)) } catch {
+        do {
+            let plan = try ReseedPlan(facts: facts(keepOldSeconds: keepOldSeconds, sourceAnswers: sourceAnswers))
+            if !sourceAnswers, plan.deletesData { violate("deletes data although its source does not answer") }
+            return plan
+        } catch {
             if error.cause == .noSpace { sim.mark("no room for a clone") }
-            return error.message
+            throw error
         }
-        if !sourceAnswers, plan.deletesData { violate("deletes data although its source does not answer") }
-        let preparation = plan.steps.prefix { if case .copy = $0 { false } else { true } }
-        for step in preparation { execute(step, keepOldSeconds: keepOldSeconds) }
-        remainingSteps = plan.steps.dropFirst(preparation.count + 1)
-        if usedBytes + SimVolume.dataBytes > capacity { violate("begins a copy that does not fit") }
-        return nil
-    }
-
-    /// The copy is complete, and is about to replace the files.
-    func finishClone(keepOldSeconds: UInt64?) {
-        for step in remainingSteps { execute(step, keepOldSeconds: keepOldSeconds) }
-        sim.after(seconds(1), on: postgres.machine.daemon.process) { [self] in deleteExpiredData() }
     }
 
     private func facts(keepOldSeconds: UInt64?, sourceAnswers: Bool) -> ReseedFacts {
@@ -64,10 +50,11 @@ final class SimVolume {
         return facts
     }
 
-    private func execute(_ step: ReseedPlan.Step, keepOldSeconds: UInt64?) {
+    func execute(_ step: ReseedPlan.Step, keepOldSeconds: UInt64?) {
         sim.tell("\(postgres.machine.name) re-seeds: \(step)")
         switch step {
-        case .deleteUnfinishedCopy, .copy: break
+        case .deleteUnfinishedCopy: break
+        case .copy: if usedBytes + SimVolume.dataBytes > capacity { violate("begins a copy that does not fit") }
         case .deleteOldData(let path):
             if keepOldSeconds != 0 { violate("deletes old data without --keep-old 0") }
             deleteOldData { $0.path == path }
@@ -79,7 +66,9 @@ final class SimVolume {
             if keepSeconds != keepOldSeconds { violate("does not keep its old data as long as it was asked to") }
             quarantined.append(OldData(path: "old-\(sim.now)", replacedAt: now, keepUntil: keepSeconds.map { now + Int64($0) }))
             postgres.files.isPresent = false
-        case .installCopy: if postgres.files.isPresent { violate("overwrites its data") }
+        case .installCopy:
+            if postgres.files.isPresent { violate("overwrites its data") }
+            sim.after(seconds(1), on: postgres.machine.daemon.process) { [self] in deleteExpiredData() }
         }
     }
 

@@ -1,0 +1,54 @@
+import ClusterModel
+import FailoverCore
+import NodeCore
+import RaftCore
+
+/// D48: of two data nodes, the primary is lost for good while the other one is cloned or rewound. If that one's files are intact, an
+/// operator must be able to promote it.
+enum SimSourceLoss {
+    static func run(in sim: Simulation) {
+        guard let state = sim.leaderState, state.dataNodes.count == 2, state.paused == nil, let primary = sim.primary,
+            state.sortedNodes.count >= 3, sim.leader?.daemon.look({ $0.raft.membership.voters.count }) == state.sortedNodes.count,
+            state.dataNodes.allSatisfy({ !state.isBarred($0) && !$0.drained }),
+            let replica = sim.machine(state.dataNodes.first { $0.name != primary.name }?.name)
+        else { return }
+        let rewinds = sim.random.chance(0.5)
+        let (survivor, source) = rewinds ? (primary, replica) : (replica, primary)
+        if rewinds {
+            guard diverge(primary, from: replica, in: sim) else { return }
+        } else {
+            sim.operators?.ask(.reinitialize(node: replica.name, from: nil, method: .basebackup))
+        }
+        guard sim.run(atMost: seconds(20), until: { survivor.postgres.replacement != nil }) else { return }
+        sim.run(for: sim.random.time(0...1000))
+        sim.tell("\(source.name) is lost for good")
+        source.destroy()
+        sim.run(for: seconds(2))
+        let files = survivor.postgres.files
+        // A rewind needs its source's WAL until it has streamed.
+        guard files.isPresent, !files.isTorn, files.marker != .rewindComplete else { return }
+        sim.mark("last copy promoted")
+        if !promote(survivor, in: sim) { sim.violate("D48", "\(survivor.name) has intact data, and cannot be promoted") }
+    }
+
+    /// The primary crashes with WAL that only it has, and returns after the failover.
+    private static func diverge(_ primary: SimMachine, from replica: SimMachine, in sim: Simulation) -> Bool {
+        primary.postgres.append(row: nil)
+        primary.postgres.files.flushed = primary.postgres.files.records.count
+        primary.crash()
+        let hasFailedOver = sim.run(atMost: seconds(20)) { sim.primary === replica }
+        primary.boot()
+        return hasFailedOver
+    }
+
+    /// `pgbastion failover NODE --allow-unknown-loss`, repeated while it is refused.
+    private static func promote(_ survivor: SimMachine, in sim: Simulation) -> Bool {
+        survivor.giveUpMissingCommits()
+        let end = sim.now + SimRun.recoveryLimit + 2 * milliseconds(sim.plan.recoveryTime?.upperBound ?? 0)
+        while sim.now < end, sim.checks.violation == nil {
+            sim.operators?.ask(.failover(to: survivor.name, allowDataLossBytes: .max))
+            if sim.run(atMost: sim.random.time(4000...7000), until: { sim.primary === survivor }) { return true }
+        }
+        return false
+    }
+}
