@@ -24,6 +24,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 import servers
+import standalone
 from cluster import Cluster, Failure, send, wait
 
 
@@ -144,10 +145,10 @@ class Story:
             raise Failure("the lost record is there")
 
     def logical(self):
-        """`wal_level` is raised for all nodes, in the order that is asked for, and changes can be decoded."""
+        """`wal_level` and `max_connections` are raised for all nodes, in the order that is asked for, and changes can be decoded."""
         primary = self.cluster.primary()
         wait("wal_level is taken", 30, lambda: primary.pgbastion(
-            "pgconfig", "set", "wal_level=logical", "--yes", check=False).returncode == 0)
+            "pgconfig", "set", "wal_level=logical", "max_connections=120", "--yes", check=False).returncode == 0)
         for node in [node for node in self.cluster.nodes if node is not primary] + [primary]:
             wait(f"{node.name} waits for a restart", 15, lambda: node.name in primary.pgbastion(
                 "pgconfig", "pending-restart", "-o", "name").stdout.split())
@@ -183,6 +184,7 @@ class Story:
     STEPS = {
         "adoption": adoption, "clones": clones, "synchronous proof": synchronous, "switchover": switchover,
         "crash of PostgreSQL": crash, "lost node": loss, "rejoin by rewind": rewind, "wal_level": logical, "standby cluster": standby,
+        "base backups": standalone.back_up, "leaving": standalone.leave, "start without pgbastion": standalone.start_backups,
     }
 
 
