@@ -44,7 +44,7 @@ def back_up(story):
     primary = story.cluster.primary()
     replica = next(node for node in story.cluster.nodes if node is not primary)
     settings = ["work_mem=7MB", f"app.signing={SECRET}", f"archive_command=true {SECRET}"]
-    primary.pgbastion("pgconfig", "set", *settings, "--override", "pgconfig.allowed", "--yes")
+    primary.pgbastion("pgconfig", "set", *settings, "--override", "pgconfig.allowed", "--confirm", story.cluster.name)
     for node in story.cluster.nodes:
         expect(node, {"SHOW work_mem": "7MB"})
     story.backups = [story.directory / "of-primary", story.directory / "of-replica"]
