@@ -2,6 +2,6 @@
 
 from .commands import Failure, expect, wait
 from .lab import Lab
-from .runner import short
+from .runner import needs, short
 
-__all__ = ["Failure", "Lab", "expect", "short", "wait"]
+__all__ = ["Failure", "Lab", "expect", "needs", "short", "wait"]

@@ -27,6 +27,12 @@ def short(test: Callable) -> Callable:
     return test
 
 
+def needs(download: Callable, test: Callable) -> Callable:
+    """A lab has no network: `download()` is called before the first one starts, if `test` is selected."""
+    test.download = download
+    return test
+
+
 def discover(directory: Path) -> dict[str, Callable]:
     """The functions test_NAME(lab) of the files test_FILE.py, as FILE.NAME, and those in a file's dictionary GENERATED_TESTS."""
     tests = {}
@@ -127,4 +133,6 @@ def main(directory: Path) -> int:
         parser.error("--package must name a package; `make deb` builds one")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
+    for download in {test.download for test in tests.values() if hasattr(test, "download")}:
+        download()
     return _with_results(lambda results: _run_all(tests, options, results))
