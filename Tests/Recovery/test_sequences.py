@@ -45,14 +45,6 @@ def apply_faults(lab, sequence, snapshots):
         time.sleep(step.pause)
 
 
-def has_interrupted_rewind(node):
-    """pg_rewind changes the data directory in place, so a source that dies meanwhile leaves it unusable until it is cloned."""
-    marker = node.run("cat /var/lib/pgbastion/postgresql/job.json", check=False)
-    if '"isComplete":false' not in marker:
-        return False
-    return '"kind":"rewind"' in marker or "the last rewind did not finish" in node.journal("--unit=pgbastion")
-
-
 def run_sequence(seed, lab):
     sequence = draw(seed)
     lab.log(str(sequence))
@@ -72,13 +64,8 @@ def run_sequence(seed, lab):
 
         # No warning excuses the loss of a row that is still on an undamaged volume.
         damaged = sequence.nodes_with("wipe data", "revert data", "revert machine")
-
-        def at_risk():
-            unusable = damaged | {node.number for node in nodes if has_interrupted_rewind(node)}
-            safe = on_every_node if len(unusable) < sequence.size else in_every_snapshot
-            return lab.ledger.acknowledged - safe if damaged else set()
-
-        follow_hints(lab, nodes, at_risk=at_risk)
+        safe = on_every_node if len(damaged) < sequence.size else in_every_snapshot
+        follow_hints(lab, nodes, at_risk=lambda: lab.ledger.acknowledged - safe if damaged else set())
         for node in nodes:
             insert = f"psql postgresql://shop:secret@{node.address}/postgres -c 'INSERT INTO visits DEFAULT VALUES'"
             wait(f"a commit through the proxy of {node.name}", 60, partial(node.run, insert, timeout=20))
