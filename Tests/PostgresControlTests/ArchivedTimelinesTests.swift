@@ -1,5 +1,5 @@
 import ClusterModel
-import Foundation
+import FoundationEssentials
 import PostgresControl
 import PostgresTestKit
 import Testing

@@ -59,7 +59,8 @@ def upgrade_and_roll_back(lab):
     expect_program(nodes, NEW)
     operator.type("pgbastion upgrade finalize")
     run_unattended(operator, f"post-upgrade-verify -p to={version}")
-    refused = operator.run(f"pgbastion runbook run rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD} --ssh --yes", check=False)
+    rollback = f"rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD}"
+    refused = operator.run(f"pgbastion runbook run {rollback} --ssh --yes", check=False)
     expect(refused.status != 0, "a rollback was accepted after the upgrade was finalized")
     expect_program(nodes, NEW)
     expect(servers(nodes) == before, "a server was restarted or changed its role")

@@ -1,0 +1,84 @@
+"""Archives whose history files have gaps. The tests of release d4b8510 need its program in OLD_PROGRAM."""
+
+from archive_site import Site
+from archive_steps import accept
+from Lab import expect, short, wait
+from offsite_cluster import RESTORE
+from stock_restore import Software
+from test_upgrades import NEW, OLD_PROGRAM, install_old_program
+
+DOCTOR = "pgbastion doctor postgres"
+
+
+def missing_timelines(site: Site) -> set[int]:
+    numbers = {int(path.stem, 16) for path in site.stock.files() if path.suffix == ".history"}
+    return set(range(2, max(numbers))) - numbers
+
+
+def recover_quorum(site: Site) -> None:
+    (node,) = site.nodes
+    node.type("systemctl stop pgbastion && pgbastion raft recover --apply")
+    accept(node)
+    site.commit()
+
+
+def restore_on_new_machine(site: Site, prepare=None) -> None:
+    site.replace_machines(1)
+    (node,) = site.nodes
+    if prepare:
+        prepare(node)
+    node.run(RESTORE)
+    accept(node)
+    site.commit()
+
+
+@short
+def test_doctor_finds_gaps_and_repair_fills_them(lab):
+    site = Site(lab, Software(15), size=1)
+    site.commit()
+    restore_on_new_machine(site)
+    (node,) = site.nodes
+    site.stock.check("after a restore")
+    for path in [path for path in site.stock.files() if path.suffix == ".history"][3:6]:
+        path.unlink()
+    gaps = missing_timelines(site)
+    expect(len(gaps) == 3 and site.stock.restore(site.stock.files()) < lab.ledger.acknowledged, "the gaps hide no commit")
+
+    wait("doctor reports the gaps", 60, lambda: "3 history files are missing" in node.run(DOCTOR, check=False))
+    node.run("pgbastion archive repair --dry-run")
+    expect(missing_timelines(site) == gaps, "a dry run changed the archive")
+    node.run("pgbastion archive repair")
+    expect("archive repair" not in node.run(DOCTOR, check=False), "doctor still asks for a repair")
+    site.stock.check("after the repair")
+
+
+def old_site_with_gaps(lab) -> Site:
+    """Without restore_command, d4b8510 leaves out most numbers that a restore or a quorum recovery skips."""
+    install_old_program(lab.nodes(1)[0])
+    site = Site(lab, Software(15), size=1)
+    site.commit()
+    restore_on_new_machine(site, prepare=install_old_program)
+    recover_quorum(site)
+    restore_on_new_machine(site, prepare=install_old_program)
+    expect(missing_timelines(site), "the old program left no gap")
+    expect(site.stock.restore(site.stock.files()) < lab.ledger.acknowledged, "the gaps hide no commit")
+    return site
+
+
+def archive_of_d4b8510_is_restored_whole(lab):
+    site = old_site_with_gaps(lab)
+    restore_on_new_machine(site)
+    lab.check_rows()
+    wait("the gaps are filled", 120, lambda: not missing_timelines(site))
+    expect(site.stock.check("after the new version's restore") == lab.ledger.acknowledged, "a plain restore has other rows")
+
+
+def upgrade_repairs_archive_of_d4b8510(lab):
+    site = old_site_with_gaps(lab)
+    site.nodes[0].run(f"install {NEW} /usr/bin/pgbastion && systemctl restart pgbastion")
+    wait("the gaps are filled", 120, lambda: not missing_timelines(site))
+    expect(site.stock.check("after the upgrade") == lab.ledger.acknowledged, "a plain restore has other rows")
+
+
+OLD_TESTS = archive_of_d4b8510_is_restored_whole, upgrade_repairs_archive_of_d4b8510
+GENERATED_TESTS = {test.__name__: test for test in OLD_TESTS} if OLD_PROGRAM else {}
