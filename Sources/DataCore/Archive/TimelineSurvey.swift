@@ -36,7 +36,9 @@ package struct TimelineSurvey: Sendable {
     package var nextLookup: Lookup? {
         guard cursor < lowest else { return .history(TimelineID(cursor)) }
         // Retention deletes the history files below the oldest backup, along with their WAL. Those are no gaps.
-        guard missing.contains(where: { $0 < floor }), let last = uncheckedSwitches.last(where: { $0.timeline < floor }) else { return nil }
+        guard missing.contains(where: { $0 <= floor }), let last = uncheckedSwitches.last(where: { $0.timeline < floor }) else {
+            return nil
+        }
         return .segment(before: last.switchPoint)
     }
 
