@@ -229,7 +229,8 @@ struct BackupRun {
 
     /// Names count seconds: a second archive of the same state in the same second would need the name of the first.
     private func waitForNextSecond(_ entries: [BackupRepository.Entry]) {
-        guard getenv("SOURCE_DATE_EPOCH") == nil, entries.contains(where: { $0.manifest?.createdAt == .now }) else { return }
+        let now = ArchiveTime.now.compact
+        guard getenv("SOURCE_DATE_EPOCH") == nil, entries.contains(where: { $0.name.contains(now) }) else { return }
         pause(milliseconds: UInt32(1_005 - wallClockMilliseconds() % 1_000))
     }
 
