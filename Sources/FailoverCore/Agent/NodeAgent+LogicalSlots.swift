@@ -63,7 +63,8 @@ extension NodeAgent {
 
     /// Before a promotion: a copy that is not ready would give its consumer wrong changes, so it is better gone. nil: there is none.
     mutating func dropUnreadyCopies(_ c: AgentContext) -> AgentStep? {
-        let unready = (memory.slots.copies ?? []).filter { $0.state == .settling }.map(\.name)
+        let settling = (memory.slots.copies ?? []).filter { $0.state == .settling }.map(\.name)
+        let unready = hasDivergedFromLaterPrimary(c) ? c.server?.slots.carried.map(\.name) ?? [] : settling
         var isCarrying = false
         if case .carrySlots = memory.backgroundJob { isCarrying = true }
         // Only the adapter's durable record tells which copies are still ready, after a restart or WAL from another primary.
@@ -71,6 +72,14 @@ extension NodeAgent {
         guard !unready.isEmpty || isCarrying || hasCopies, !memory.slots.isSorted else { return nil }
         memory.slots.isSorted = true
         return .act(.dropCopies(unready))
+    }
+
+    /// Its WAL continues past the fork of a timeline that has served. A consumer's position from there would skip rows here.
+    private func hasDivergedFromLaterPrimary(_ c: AgentContext) -> Bool {
+        guard let server = c.server, let replayed = server.replayedLSN else { return false }
+        return c.state.timelines.contains {
+            $0.parent == server.timeline && $0.timeline > server.timeline && $0.forkLSN ?? replayed < replayed
+        }
     }
 
     // MARK: The primary
