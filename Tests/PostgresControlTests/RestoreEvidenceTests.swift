@@ -7,6 +7,26 @@ import Testing
 /// No commit that a node still has is lost on the way to a restore, and a restore that saw nothing fails.
 @Suite(.serialized)
 struct RestoreEvidenceTests {
+    @Test func `a replica's WAL may end just before a segment that is still empty`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1", "node-2") { nodes in
+                let (primary, replica) = (nodes[0], nodes[1])
+                try await primary.bootstrap()
+                try await replica.join(primary)
+                #expect(primary.server.query("CREATE TABLE t AS SELECT 1") != nil)
+                #expect(primary.server.query("SELECT pg_switch_wal()") != nil)
+                let end = try #require(primary.server.query("SELECT pg_current_wal_lsn()").flatMap { LSN($0) })
+                let next = try #require(primary.server.query("SELECT pg_walfile_name('\(end)'::pg_lsn + 1)"))
+                #expect(await replica.catchesUp(with: primary))
+                primary.server.kill()
+                replica.server.stop()
+                let path = replica.input.dataDirectory + "/pg_wal/" + next
+                if !FileManager.default.fileExists(atPath: path) { try Data(count: 16 << 20).write(to: URL(filePath: path)) }
+                #expect(try await replica.inspected().end.lsn >= end)
+            }
+        }
+    }
+
     @Test func `archive push gets the last commit of a running and of a crashed primary into the archive`() async {
         await #expect(processExitsWith: .success) {
             try await withNodes("node-1") { nodes in

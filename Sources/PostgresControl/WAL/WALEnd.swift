@@ -68,7 +68,9 @@ struct WALEnd: Sendable {
     /// Safety: only the program's own word counts as "no record". Any other failure would make the WAL seem shorter than it is.
     private func foundRecord(_ result: ProgramResult, from start: LSN) throws(BastionError) -> Bool {
         if result.succeeded { return true }
-        if result.lines.contains(where: { $0.contains("could not find a valid record") }) { return false }
+        // The last two: the first segment was created in advance, and is still empty.
+        let messages = ["could not find a valid record", "header specifies 0 bytes", "\" (0 bytes)"]
+        if result.lines.contains(where: { line in messages.contains { line.contains($0) } }) { return false }
         throw result.error("could not read the WAL from \(start) on", code: .corrupt)
     }
 
