@@ -15,6 +15,10 @@ import Testing
         return sim
     }
 
+    private func hasReadyCopies(_ sim: Simulation) -> Bool {
+        sim.machines.allSatisfy { ($0 === sim.primary ? $0.postgres.slots : $0.postgres.readySlots) == ["cdc"] } && sim.complaint == nil
+    }
+
     @Test(arguments: 1...6)
     func `a switchover takes along a slot that was made a moment before, and says so`(seed: Int) throws {
         let sim = try cluster(seed)
@@ -36,7 +40,7 @@ import Testing
     @Test(arguments: 1...6)
     func `after half a minute every replica has it, and a lost machine takes nothing away`(seed: Int) throws {
         let sim = try cluster(seed)
-        let hasCopies = sim.run(atMost: seconds(120)) { sim.machines.allSatisfy { $0.postgres.slots == ["cdc"] } && sim.complaint == nil }
+        let hasCopies = sim.run(atMost: seconds(120)) { hasReadyCopies(sim) }
         #expect(hasCopies, "\(sim.story.last(40).joined(separator: "\n"))")
         for _ in 0..<3 {
             let old = try #require(sim.primary)
@@ -45,7 +49,7 @@ import Testing
             #expect(moved, "\(sim.story.last(40).joined(separator: "\n"))")
             #expect(sim.primary?.postgres.slots == ["cdc"])
             old.boot()
-            let isWhole = sim.run(atMost: seconds(120)) { sim.machines.allSatisfy { $0.postgres.slots == ["cdc"] } && sim.complaint == nil }
+            let isWhole = sim.run(atMost: seconds(120)) { hasReadyCopies(sim) }
             #expect(isWhole, "\(sim.complaint ?? "")\n\(sim.story.last(40).joined(separator: "\n"))")
         }
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")

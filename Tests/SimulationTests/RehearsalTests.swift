@@ -33,6 +33,8 @@ import Testing
     func `everything that speaks against a change is said at once`(seed: Int) throws {
         let sim = cluster(seed)
         let primary = try #require(sim.primary)
+        // RA17: leadership moves away from the primary first, and must not go to the node that crashes.
+        #expect(sim.run(atMost: seconds(10)) { sim.leader.map { $0 !== primary } ?? false })
         try #require(sim.machines.first { $0.name != primary.name && $0.name != sim.leader?.name }).crash()
         sim.run(for: seconds(3))
         let leader = try #require(sim.leader)
@@ -63,6 +65,8 @@ import Testing
             }
             sim.run(for: milliseconds(Double.random(in: 50...4000, using: &generator)))
             guard let leader = sim.leader, let target = sim.machines.randomElement(using: &generator)?.name else { continue }
+            // RA17: a leader that hands over commits nothing, and asks for a retry.
+            if leader.daemon.node?.raft.isTransferring == true { continue }
             let request = try #require(requests(target).randomElement(using: &generator))
             let rehearsal = try rehearse(request, on: leader)
             let story = "\(request) after \(round) rounds\n\(sim.story.last(20).joined(separator: "\n"))"

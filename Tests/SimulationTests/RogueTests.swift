@@ -30,7 +30,8 @@ import Testing
         let replica = try #require(sim.machines.first { $0.name != primary.name })
         replica.daemon.process.freeze()
         replica.postgres.startRogue()
-        #expect(sim.run(atMost: seconds(5)) { replica.postgres.isRogue }, "\(tale(sim))")
+        // The guard may end it between two looks at the server.
+        #expect(sim.run(atMost: seconds(5)) { sim.story.last(20).contains { $0.hasSuffix("started by somebody else") } }, "\(tale(sim))")
         #expect(sim.run(atMost: milliseconds(1500)) { !replica.postgres.isRogue }, "\(tale(sim))")
         replica.daemon.process.thaw()
         expectWhole(sim)

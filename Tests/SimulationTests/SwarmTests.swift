@@ -52,16 +52,22 @@ import Testing
         arguments: [
             (364, "AG26: a slot copy that was ready under one primary was promoted after the next one had vacuumed its catalog rows"),
             (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
+            (1025, "AG26: a former primary that was not rewound kept its slots, although the consumer had read from its successor"),
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),
+            (1593, "SE2: the simulated server took longer to reload than one second of a fast clock"),
             (1995, "SE12: a failover that waited after a restart hold got no hint, and the hinted command was refused"),
             (2194, "DE4: the policy did not run while all disks stalled, and then took the replica for one that had long been well"),
             (2353, "CH13: the operator repeated a hinted failover in step with the late reports of a node with a slow clock"),
+            (2969, "SE2: as 1593, with three synchronous replicas"),
             (3021, "RA20: the feature level was raised behind the uncommitted addition of an older member"),
+            (4296, "AG26: as 1025, with three data nodes"),
             (5167, "D20: a standby was promoted while strict mode was turned on, before its reload of the placeholder took effect"),
             (5450, "SE8: a standby that had missed the change to quorum mode was promoted right after it got the placeholder"),
             (6433, "GU1: a guard froze between SIGQUIT and SIGKILL, and its daemon had stopped watching it"),
+            (6784, "D48: the operator did not follow the hint to remove the tag nofailover from the last copy"),
             (7147, "CH7: the checker demanded a commit of mode quorum from a failover in mode off, which had recorded its loss"),
             (7320, "CH6: the checker gave the guard of a machine that woke up no time to kill a server that resists SIGSTOP"),
+            (8481, "SE2: as 1593, when the former rule was dropped"),
             (8763, "AG26: the simulated server created a slot at its flushed position, before vacuums that were not flushed yet"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {

@@ -91,8 +91,10 @@ final class SimLogicalSlots {
         }
     }
 
+    var unready: [String] { ledger.unready(walTimeline: postgres.files.timeline) }
+
     func dropUnready(including names: [String]) {
-        for name in names + ledger.unready(walTimeline: postgres.files.timeline) { drop(name) }
+        for name in names + unready { drop(name) }
     }
 
     func deleteSlotsAfterDemotion(keepsCopies: Bool) {

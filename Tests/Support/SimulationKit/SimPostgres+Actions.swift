@@ -117,7 +117,7 @@ extension SimPostgres {
         return .done
     }
 
-    /// A reload: a new session shows it at once, running processes within 1 s (AS5).
+    /// A reload: a new session shows it at once, running processes within 1 s of the node's clock (AS5).
     private func takeSettings(_ settings: ManagedSettings) {
         files.settings = settings
         guard let server, server.acceptsSessions else { return }
@@ -127,7 +127,8 @@ extension SimPostgres {
         let generation = server.namesGeneration
         if server.names.text != settings.synchronousStandbyNames {
             if server.phase == .primary { sim.faults?.reached(.synchronousChange, on: machine) }
-            let dueAt: Int64 = server.namesDueAt ?? sim.now + milliseconds(990)
+            let limit = sim.plan.breaksClocks ? 990 / max(1, machine.clock.rate) : 990
+            let dueAt: Int64 = server.namesDueAt ?? sim.now + milliseconds(limit)
             if server.phase == .recovery, server.names.required == 0 { server.namesDueAt = dueAt }
             sim.after(min(sim.random.time(1...990), dueAt - sim.now), on: server.process) { [self] in
                 guard self.server === server, server.namesGeneration == generation else { return }
@@ -180,6 +181,8 @@ extension SimPostgres {
         sim.maintainSlots()
     }
     package var slots: Set<String> { Set(files.slots.keys) }
+    /// Those that a promotion would keep.
+    package var readySlots: Set<String> { slots.subtracting(logicalSlots.unready) }
 
     private func changeSlots(by action: PostgresAction) {
         switch action {

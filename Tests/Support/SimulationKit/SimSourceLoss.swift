@@ -44,8 +44,13 @@ enum SimSourceLoss {
     /// `pgbastion failover NODE --allow-unknown-loss`, repeated while it is refused.
     private static func promote(_ survivor: SimMachine, in sim: Simulation) -> Bool {
         survivor.giveUpMissingCommits()
+        var promotable = NodeTagValues()
+        promotable.nofailover = false
         let end = sim.now + SimRun.recoveryLimit + 2 * milliseconds(sim.plan.recoveryTime?.upperBound ?? 0)
         while sim.now < end, sim.checks.violation == nil {
+            if sim.leaderState?.dataNodes.contains(where: { $0.name == survivor.name && $0.tags.nofailover }) == true {
+                sim.operators?.ask(.tag(node: survivor.name, set: promotable, removed: []))
+            }
             sim.operators?.ask(.failover(to: survivor.name, allowDataLossBytes: .max))
             if sim.run(atMost: sim.random.time(4000...7000), until: { sim.primary === survivor }) { return true }
         }
