@@ -73,7 +73,7 @@ import Testing
         apply(.requirePrograms(level: FeatureLevel.automatic))
         #expect(bench.state.featureLevel == FeatureLevel.plans && bench.state.featureLevel < needed)
         #expect(apply(.finalizeUpgrade(level: FeatureLevel.supported)) == nil)
-        #expect(bench.state.featureLevel == needed)
+        #expect(bench.state.featureLevel == FeatureLevel.supported && bench.state.featureLevel >= needed)
         #expect(apply(.finalizeUpgrade(level: FeatureLevel.plans)) == "RA20")
     }
 }

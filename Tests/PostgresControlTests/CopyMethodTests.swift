@@ -178,7 +178,11 @@ struct CopyMethodTests {
                 try await next.perform(.stopReceiver(next.settings(parameters: commands)))
                 try await next.promote(to: 4)
                 try await next.perform(.ensureRoles)
-                let isComplete = await Eventually.holds(within: .seconds(30)) { waiting.allSatisfy(archive.has) }
+                let isComplete = await Eventually.holds(within: .seconds(30)) {
+                    // As the daemon does: this starts the archiving of the skipped history files.
+                    _ = await next.adapter.facts()
+                    return waiting.allSatisfy(archive.has)
+                }
                 #expect(isComplete && before.allSatisfy(archive.has))
                 // Numbers of timelines that were only reserved are part of the row.
                 #expect(await Eventually.holds { archive.has("00000003.history") && archive.has("00000004.history") })
