@@ -20,7 +20,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Kill:
-    """When all machines lose power in the last step: after `count` `seconds` or archived `files`, or at a rewind's or clone's `job`."""
+    """When all machines lose power in the last step: after `count` `seconds` or archived `files`, or while a `job` is staged."""
 
     trigger: str
     count: float = 1

@@ -37,8 +37,9 @@ class Site:
         self.switch = threading.RLock()
         self.kill: Kill | None = None
         self.is_dark = False
-        # At the power cut: the nodes in which pg_rewind ran, and those that had begun a rewind or a clone.
-        self.rewinding, self.replacing = [], []
+        # At the power cut: the nodes whose data were being overwritten or swapped, and those that had begun a rewind or a clone.
+        self.swapping, self.replacing = [], []
+        self.earlier_stages: set[Path] = set()
 
     # The operator
 
@@ -104,8 +105,8 @@ class Site:
     def begin_recovery(self) -> None:
         """A step calls this when its disaster has happened. If it is to be killed, the power cut may come from now on."""
         if self.kill:
-            idle = [node for node in self.nodes if not node.path(JOB).exists()]
-            arguments = self.kill, time.monotonic(), len(self.stock.files()), idle
+            self.earlier_stages = {path for node in self.nodes for path in self._stages(node)}
+            arguments = self.kill, time.monotonic(), len(self.stock.files())
             threading.Thread(target=self._cut_power_when_due, args=arguments, daemon=True).start()
 
     def interrupt(self, step, kill: Kill) -> None:
@@ -121,11 +122,11 @@ class Site:
             node.power_off()
         self.kill, self.is_dark = None, False
 
-    def _cut_power_when_due(self, kill: Kill, start: float, files: int, idle: list) -> None:
+    def _cut_power_when_due(self, kill: Kill, start: float, files: int) -> None:
         progress = {
             "seconds": lambda: time.monotonic() - start,
             "files": lambda: len(self.stock.files()) - files,
-            "job": lambda: sum(node.path(JOB).exists() for node in idle),
+            "job": lambda: sum(bool(self._stages(node)) for node in self.nodes),
         }[kill.trigger]
         while self.kill and not self.is_dark:
             is_due = progress() >= kill.count
@@ -142,19 +143,32 @@ class Site:
             running = [node for node in self.nodes if node.is_on]
             for node in running:
                 frozen.enter_context(node.frozen())
-            self.rewinding = [node for node in running if "pg_rewind" in map(_program, node.find("everything"))]
-            self.replacing = [node for node in self.nodes if node.path(JOB).exists()]
+            self.swapping = [node for node in running if _is_swapping(node)]
+            self.replacing = [node for node in self.nodes if self._stages(node)]
             for node in running:
                 send(node.pid, signal.SIGKILL)
             self.lab.log("power cut of all machines")
 
+    def _stages(self, node) -> set[Path]:
+        """What this step's rewinds and clones have created before their point of no return."""
+        data = node.path(self.software.data)
+        return {path for kind in ("lost", "clone") for path in data.parent.glob(f"{data.name}.{kind}-*")} - self.earlier_stages
+
     def is_intact(self, node) -> bool:
         """After the power cut, by PostgreSQL's own files: it has data that is neither half rewound nor a backup that needs more WAL."""
         data = node.path(self.software.data)
-        if node in self.rewinding or any((data / name).exists() for name in ("backup_label", "recovery.signal")):
+        if node in self.swapping or any((data / name).exists() for name in ("backup_label", "recovery.signal")):
             return False
         control = run(servers.programs(self.software.version) / "pg_controldata", data, check=False, environment={"LC_ALL": "C"})
         return bool(re.search(r"Backup start location: +0/0+\n", control))
+
+
+def _is_swapping(node) -> bool:
+    """The point of no return is journaled a moment before pg_rewind starts or the directory is renamed. An older entry excuses nothing."""
+    if "pg_rewind" in map(_program, node.find("everything")):
+        return True
+    job = node.path(JOB)
+    return job.exists() and '"isComplete":false' in job.read_text() and time.time() - job.stat().st_mtime < 2
 
 
 def _program(process: int) -> str:

@@ -11,7 +11,7 @@ from Lab import Failure, expect, wait
 from Lab.clients import superuser_session
 from Lab.commands import run
 from Lab.wire import SQLError
-from offsite_cluster import PGBACKREST
+from offsite_cluster import PGBACKREST, base_backup
 from Postgres import pgbackrest
 from test_major_upgrade import install
 
@@ -89,6 +89,9 @@ class StockRestore:
     def __init__(self, lab, software: Software):
         self.lab, self.software = lab, software
         self.commits: list[Commit] = []
+        self.arrivals: dict[Path, int] = {}
+        # A base backup made under 1.1.0 needs the edit that docs/leaving-pgbastion.md describes.
+        self.has_old_backup = False
         self.first_segment = min(_segment_names(lab.primary()))
         self.machine = lab.machine("stock", watched=False)
         self.machine.run("rm -rf /usr/bin/pgbastion /{etc,run,usr/share,var/lib}/pgbastion", log=False)
@@ -105,11 +108,22 @@ class StockRestore:
         """The archive's segments and history files, in the order of their arrival. Each earlier state of the archive is a prefix."""
         archive = self.machine.path(f"{REPOSITORY}/archive")
         found = [path for path in archive.rglob("*") if re.fullmatch(r"\w{8}\.history|\w{24}-\w{40}\.lz4", path.name)]
-        return sorted(found, key=lambda path: (path.stat().st_mtime_ns, path.name))
+        # A node whose promotion was abandoned may later replace the placeholder of its timeline with the real history file.
+        return sorted(found, key=lambda path: (self.arrivals.setdefault(path, path.stat().st_mtime_ns), path.name))
 
     def archived_rows(self, files: list[Path]) -> set[int]:
         names = {path.name.partition("-")[0] for path in files}
         return {row for commit in self.commits if commit.segments <= names for row in commit.rows}
+
+    def lost_segments(self, primary, kept: set[str]) -> set[str]:
+        """Segments of earlier timelines that are neither archived nor `kept`. Only a new base backup makes up for them."""
+        needed = set(_segment_names(primary, self.first_segment).values())
+        inherited = {name for name in needed if name[:8] != max(needed)[:8]}
+        return inherited - kept - {path.name.partition("-")[0] for path in self.files()}
+
+    def take_base_backup(self, primary) -> None:
+        base_backup(primary)
+        self.first_segment = min(_segment_names(primary))
 
     def check(self, moment: str, files: list[Path] | None = None) -> set[int]:
         """Restores the repository, or its state when it had only `files`, and returns the rows.
@@ -132,7 +146,8 @@ class StockRestore:
         """The restored server does not archive: its new timeline would become the latest."""
         self._copy_repository(files)
         data, control = self.software.data, f"{self.software.programs}/pg_ctl --silent -D {self.software.data}"
-        script = f"""set -e; rm -rf {data} {LOG}; pgbackrest --stanza=main restore
+        edit = f"sed -i '$d' {data}/postgresql.conf" if self.has_old_backup else ""
+        script = f"""set -e; rm -rf {data} {LOG}; pgbackrest --stanza=main restore; {edit}
             {control} -l {LOG} -o '-p 5434 -k /run/postgresql -c archive_mode=off' --timeout 170 start"""
         self.machine.run(script, user="postgres", log=False)
         signal, lock = self.machine.path(f"{data}/recovery.signal"), self.machine.path(f"{data}/postmaster.pid")

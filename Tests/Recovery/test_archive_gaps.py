@@ -11,15 +11,9 @@ DOCTOR = "pgbastion doctor postgres"
 
 
 def missing_timelines(site: Site) -> set[int]:
+    """After timeline 2, which is that of the base backup."""
     numbers = {int(path.stem, 16) for path in site.stock.files() if path.suffix == ".history"}
-    return set(range(2, max(numbers))) - numbers
-
-
-def recover_quorum(site: Site) -> None:
-    (node,) = site.nodes
-    node.type("systemctl stop pgbastion && pgbastion raft recover --apply")
-    accept(node)
-    site.commit()
+    return set(range(3, max(numbers))) - numbers
 
 
 def restore_on_new_machine(site: Site, prepare=None) -> None:
@@ -39,7 +33,7 @@ def test_doctor_finds_gaps_and_repair_fills_them(lab):
     restore_on_new_machine(site)
     (node,) = site.nodes
     site.stock.check("after a restore")
-    for path in [path for path in site.stock.files() if path.suffix == ".history"][3:6]:
+    for path in sorted(path for path in site.stock.files() if path.suffix == ".history" and int(path.stem, 16) > 2)[:3]:
         path.unlink()
     gaps = missing_timelines(site)
     expect(len(gaps) == 3 and site.stock.restore(site.stock.files()) < lab.ledger.acknowledged, "the gaps hide no commit")
@@ -53,12 +47,12 @@ def test_doctor_finds_gaps_and_repair_fills_them(lab):
 
 
 def old_site_with_gaps(lab) -> Site:
-    """Without restore_command, d4b8510 leaves out most numbers that a restore or a quorum recovery skips."""
+    """Without restore_command, d4b8510 leaves out most numbers that a restore skips."""
     install_old_program(lab.nodes(1)[0])
     site = Site(lab, Software(15), size=1)
+    site.stock.has_old_backup = True
     site.commit()
     restore_on_new_machine(site, prepare=install_old_program)
-    recover_quorum(site)
     restore_on_new_machine(site, prepare=install_old_program)
     expect(missing_timelines(site), "the old program left no gap")
     expect(site.stock.restore(site.stock.files()) < lab.ledger.acknowledged, "the gaps hide no commit")

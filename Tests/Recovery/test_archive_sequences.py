@@ -48,7 +48,13 @@ def check_promotion(site: Site, step: Step, on_every_node: set[int]) -> None:
         survivor = archive_steps.pick([node for node in intact if node in site.replacing] or intact, step)
         site.abandon(site.lab.ledger.acknowledged - on_every_node)
         site.nodes = [survivor]
+        kept = {path.name for path in survivor.path(f"{site.software.data}/pg_wal").iterdir()}
         archive_steps.promote_alone(survivor)
+        site.commit(is_archived=False)
+        # A recent clone lacks the WAL that its lost primary had yet to archive.
+        if lost := site.stock.lost_segments(survivor, kept):
+            site.lab.log(f"lost with the other machines: {sorted(lost)}")
+            site.stock.take_base_backup(survivor)
     else:
         site.abandon(site.lab.ledger.acknowledged - site.stock.archived_rows(site.stock.files()))
         site.replace_machines(1)
