@@ -53,8 +53,8 @@ def arguments(quoted):
     """The words up to the first pipe, redirection or ellipsis, with OPEN for each placeholder."""
     quoted = re.sub(r"<[a-z -]+>|\$\w+|\b[A-Z][A-Z_]+\b|(?<= )[A-Z]\b", OPEN, " ".join(quoted.split()))
     # An interpolation that is attached to an option adds further options.
-    quoted = re.sub(rf"(--[a-z-]+)(?:{OPEN})+", r"\1", quoted)
-    quoted = re.split(rf" (?:\\?\||[<>#\[]|&&|2>)|; |(?:{OPEN} )?(?:\.\.\.|…)", quoted)[0]
+    quoted = re.sub(rf"(--[a-z-]+|-o [a-z]+)(?:{OPEN})+", r"\1", quoted)
+    quoted = re.split(rf" (?:\\?\||[<>#\[]|&&|2>)|;(?: |$)|(?:{OPEN} )?(?:\.\.\.|…)", quoted)[0]
     try:
         return shlex.split(quoted)
     except ValueError:
