@@ -34,7 +34,8 @@ search() {
 	limited ./pan -n -w22 -m"$depth" >pan.log || fail "the search ended with status $? (124: timeout)"
 	if grep -q 'invalid array index' pan.log; then fail "the model indexes an array out of bounds"; fi
 	if grep -q 'assertion violated' pan.log; then
-		limited spin "${defines[@]}" -t -T -B failover.pml | sed '/^spin: /,$d' >trace.txt
+		# spin warns that the model is newer than its trail if both were written within the same second.
+		limited spin "${defines[@]}" -t -T -B failover.pml | sed -e '/^spin: warning/d' -e '/^spin: /,$d' >trace.txt
 	fi
 }
 
