@@ -103,6 +103,8 @@ def test_drill(lab):
     before_commit = time.time()
     node1.sql("CREATE TABLE orders AS SELECT generate_series(1, 42)")
     archive_wal(node1)
+    list_timelines = "find /store/data -name '0*.history' | sort"
+    timelines = node1.run(list_timelines)
     lab.follow(PAGE, "Measure RTO and RPO with a drill")
     node2.run("systemctl is-active pgbastion-drill.timer && systemctl start pgbastion-drill.service")
     wait("the timer's drill reports an RPO", 30, lambda: "RPO" in node2.journal("--unit=pgbastion-drill"))
@@ -116,7 +118,9 @@ def test_drill(lab):
     expect(0 < result["rpo_seconds"] < time.time() - before_commit, f"wrong RPO: {result}")
     expect_failure(host, f"{drill} --query 'SELECT false' --max-rpo 1s", "the query returned false; the RPO is not within 1s")
     expect_failure(host, f"{drill} --query 'TABLE missing'", "missing")
-    expect(not host.run("find /var/tmp /var/lib/pgbastion -mindepth 1; find /store/data -name '0*.history'"), "a drill left files")
+    left = host.run("find /var/tmp /var/lib/pgbastion -mindepth 1")
+    expect(not left, f"a drill left files: {left}")
+    expect(host.run(list_timelines) == timelines, "a drill archived a timeline")
     lab.wait_healthy([node1, node2])
 
 
