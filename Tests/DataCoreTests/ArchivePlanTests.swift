@@ -1,3 +1,4 @@
+import ClusterModel
 import DataCore
 import RaftCore
 import Testing
@@ -19,8 +20,17 @@ import Testing
         #expect(!on.isBacklogOrphaned(onStandby: false) && !always.isBacklogOrphaned(onStandby: true))
     }
 
-    @Test func `a file may go only if the archive has the same one`() {
-        #expect([ArchiveLookupResult.same, .other, .nothing, .unknown].filter(\.allowsDeletingLocalFile) == [.same])
+    @Test func `a refused file counts as archived if the archive has the same one, and a partial one unless it is missing`() {
+        let results: [ArchiveLookupResult] = [.same, .other, .nothing, .unknown]
+        #expect(results.filter { $0.countsAsArchived(refusedFile: segment(1, 1)) } == [.same])
+        #expect(results.filter { $0.countsAsArchived(refusedFile: "00000002.history") } == [.same])
+        #expect(results.filter { $0.countsAsArchived(refusedFile: segment(1, 1) + ".partial") } == [.same, .other, .unknown])
+    }
+
+    @Test func `only segments of earlier timelines are inherited`() {
+        let inherited = [segment(19, 16), segment(19, 16) + ".partial"]
+        let others = [segment(20, 16), segment(21, 16), "00000013.history", segment(19, 16) + ".00000028.backup", ""]
+        #expect((inherited + others).filter { ArchiveBacklog.isInherited(name: $0, byTimeline: TimelineID(20)) } == inherited)
     }
 
     @Test func `the backlog has ready files and the unmarked last segment, but no orphan and nothing foreign`() {

@@ -40,7 +40,7 @@ struct ArchivedTimelinesTests {
 
     /// Reading the facts drives the background work.
     private static func holds(on node: TestNode, _ condition: (PostgresFacts) -> Bool) async -> Bool {
-        await Eventually.holds { condition(await node.adapter.facts()) }
+        await Eventually.holds(within: .seconds(40)) { condition(await node.adapter.facts()) }
     }
 
     private static func names(_ numbers: Int...) -> [String] { numbers.map { "0000000\($0).history" } }
@@ -80,6 +80,24 @@ struct ArchivedTimelinesTests {
                 #expect(await ArchivedTimelinesTests.holds(on: node) { _ in archive.order.contains(segment) })
                 #expect(archive.order.filter { $0.hasSuffix(".history") } == ArchivedTimelinesTests.names(4, 3))
                 #expect(Array(archive.order.prefix(2)) == ArchivedTimelinesTests.names(4, 3))
+            }
+        }
+    }
+
+    @Test func `the partial segment of an abandoned promotion does not block the archiver`() async {
+        await #expect(processExitsWith: .success) {
+            for canRead in [true, false] {
+                try await withNodes("node-1") { nodes in
+                    let node = nodes[0]
+                    let archive = try await ArchivedTimelinesTests.standby(node, canRead: canRead)
+                    let partial = "000000010000000000000001.partial"
+                    try archive.write("of another promotion", to: partial)
+                    try await node.promote(to: 2)
+                    let segment = try #require(node.server.query("SELECT pg_walfile_name(pg_switch_wal())"))
+                    #expect(await ArchivedTimelinesTests.holds(on: node) { _ in archive.order.contains(segment) })
+                    #expect(node.server.query("SELECT last_failed_wal FROM pg_stat_archiver") == partial)
+                    #expect(FileManager.default.contents(atPath: archive.directory + "/" + partial) == Data("of another promotion".utf8))
+                }
             }
         }
     }

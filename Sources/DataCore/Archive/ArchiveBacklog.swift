@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// D46: which files of a WAL directory still have to be archived.
 package struct ArchiveBacklog: Sendable {
     private let files: Set<String>
@@ -24,6 +26,12 @@ package struct ArchiveBacklog: Sendable {
     /// archive again when it is promoted, and a command that refuses an existing file would fail for ever.
     package var segmentsNotDone: [String] {
         files.filter { ArchiveBacklog.isSegment(name: $0) && !statusFiles.contains($0 + ".done") }.sorted()
+    }
+
+    /// A segment or partial segment of an earlier timeline, which another server may have archived.
+    package static func isInherited(name: String, byTimeline timeline: TimelineID) -> Bool {
+        guard name.wholeMatch(of: /[0-9A-F]{24}(?:\.partial)?/) != nil, let own = UInt32(name.prefix(8), radix: 16) else { return false }
+        return own < timeline.rawValue
     }
 
     /// A segment, a partial segment, a backup history file or a timeline history file.

@@ -41,6 +41,11 @@ package enum ArchiveLookupResult: Sendable {
     /// There is no `restore_command`.
     case unknown
 
-    /// After `archive_command` failed, as many do for a file that is there already.
-    package var allowsDeletingLocalFile: Bool { self == .same }
+    /// Whether a file counts as archived although `archive_command` failed, as many do for a name that is there already.
+    ///
+    /// Two promotions in the same segment each leave a `.partial` of that name. Recovery reads neither: the first segment of the new
+    /// timeline has the same records. So only one that the archive is known to lack is worth waiting for.
+    package func countsAsArchived(refusedFile name: String) -> Bool {
+        self == .same || (self != .nothing && name.hasSuffix(".partial"))
+    }
 }

@@ -13,9 +13,11 @@ struct ArchiveShell: Sendable {
     }
 
     /// By `restore_command`; without one nobody can say.
-    func look(for file: String, like path: String) async throws(BastionError) -> ArchiveLookupResult {
+    ///
+    /// - Parameter copyName: Of the temporary copy. Lookups that run at the same time need different ones.
+    func look(for file: String, like path: String, copyName: String = "from-archive") async throws(BastionError) -> ArchiveLookupResult {
         guard let command = restoreCommand else { return .unknown }
-        let copy = input.ownDirectory + "/from-archive"
+        let copy = input.ownDirectory + "/" + copyName
         try DurableFiles.remove(copy)
         let result = try await run(ArchiveCommand.expanded(command, path: copy, file: file))
         guard result.succeeded, DurableFiles.exists(copy) else { return .nothing }

@@ -114,7 +114,7 @@ actor WALArchiver: ServerComponent {
         _ name: String, in directory: String, after result: ProgramResult, shell: ArchiveShell
     ) async throws(BastionError) -> Bool {
         if result.succeeded { return true }
-        return try await shell.look(for: name, like: directory + "/" + name).allowsDeletingLocalFile
+        return try await shell.look(for: name, like: directory + "/" + name).countsAsArchived(refusedFile: name)
     }
 
     private func backlog(in directory: String) throws(BastionError) -> ArchiveBacklog {
@@ -155,6 +155,20 @@ actor WALArchiver: ServerComponent {
     func inheritArchive() {
         inheritsArchive = true
         keepArchiving()
+    }
+
+    /// On a primary. PostgreSQL retries a refused file for ever, and archives nothing behind it.
+    func unblockArchiver(timeline: TimelineID) async throws(BastionError) {
+        let question = "SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > coalesce(last_archived_time, '-infinity')"
+        guard let name = try await query(question, "read the state of the archiver", within: .seconds(2)).value,
+            ArchiveBacklog.isInherited(name: name, byTimeline: timeline),
+            DurableFiles.exists("\(input.walDirectory)/archive_status/\(name).ready")
+        else { return }
+        let shell = try await archiveShell(policy: try await policy())
+        let lookup = try await shell.look(for: name, like: input.walDirectory + "/" + name, copyName: "refused-file")
+        guard lookup.countsAsArchived(refusedFile: name) else { return }
+        try markDone(name)
+        try await query("SELECT pg_reload_conf()", "wake the archiver")
     }
 
     private func setAsideFiles() throws(BastionError) -> [String] {

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 
 /// Reads and writes the WAL archive with the operator's commands, from outside the server and the daemon.
 struct ArchiveAccess: Sendable {
@@ -73,7 +74,7 @@ struct ArchiveAccess: Sendable {
         let text = ArchiveCommand.expanded(archiveCommand, path: copy ?? (isInWAL ? "pg_wal/" + name : path), file: name)
         try DurableFiles.write(text, to: script, lasting: false)
         let result = try await run([script], purpose: "archive_command hangs on \(name)")
-        if !result.succeeded { try await requireEqual(name, to: copy ?? path, after: result) }
+        if !result.succeeded { try await requireArchived(name, from: copy ?? path, after: result) }
         if let copy { try DurableFiles.remove(copy) }
         guard isInWAL else { return }
         let mark = input.walDirectory + "/archive_status/" + name
@@ -82,14 +83,16 @@ struct ArchiveAccess: Sendable {
     }
 
     /// Many commands fail for a file that the archive has already.
-    private func requireEqual(_ name: String, to path: String, after result: ProgramResult) async throws(BastionError) {
+    private func requireArchived(_ name: String, from path: String, after result: ProgramResult) async throws(BastionError) {
         let detail = result.error("").detail.map { Redactor().redact(text: $0) }
-        guard try await contains(name) == true else {
+        var lookup = ArchiveLookupResult.unknown
+        if let isThere = try await contains(name) { lookup = isThere ? (DurableFiles.areEqual(fetched, path) ? .same : .other) : .nothing }
+        guard !lookup.countsAsArchived(refusedFile: name) else { return }
+        guard lookup == .other else {
             throw BastionError(
                 .io, "could not archive \(name): archive_command failed", detail: detail,
                 hint: "repair the archive or the access to it, and run the command again; keep \"\(input.dataDirectory)\" until then")
         }
-        guard !DurableFiles.areEqual(fetched, path) else { return }
         throw BastionError(
             .corrupt, "cannot archive \(name): the archive has a different file of that name", detail: detail,
             hint: "keep both, and compare them with pg_waldump: another server may write to this archive")
