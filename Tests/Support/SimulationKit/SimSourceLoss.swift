@@ -20,10 +20,24 @@ enum SimSourceLoss {
             sim.operators?.ask(.reinitialize(node: replica.name, from: nil, method: .basebackup))
         }
         guard sim.run(atMost: seconds(20), until: { survivor.postgres.replacement != nil }) else { return }
-        sim.run(for: sim.random.time(0...1000))
+        let delay = sim.random.time(0...1000)
+        // A random moment would hardly ever fall between the end of a clone and its first stream.
+        let isAtEndOfClone = !rewinds && delay < milliseconds(300)
+        if isAtEndOfClone {
+            guard sim.run(atMost: seconds(20), until: { survivor.postgres.files.marker == .cloneComplete }) else { return }
+        } else {
+            sim.run(for: delay)
+        }
         sim.tell("\(source.name) is lost for good")
         source.destroy()
         sim.run(for: seconds(2))
+        if isAtEndOfClone {
+            // Once the failover has begun, the clone has to start without a primary.
+            sim.run(for: seconds(10))
+            survivor.crash()
+            survivor.boot()
+            sim.mark("clone starts without its source")
+        }
         let files = survivor.postgres.files
         // A rewind needs its source's WAL until it has streamed.
         guard files.isPresent, !files.isTorn, files.marker != .rewindComplete else { return }
