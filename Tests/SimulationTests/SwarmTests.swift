@@ -12,7 +12,8 @@ import Testing
         "witness", "strict", "tags", "encryption", "mixed levels", "feature level raised", "consumer", "slot survived", "slot lost",
         "consumer beyond fork", "no room for a clone", "data deleted to fit", "volume reverted", "long recovery", "hook refused",
         "scheduled operation done", "several synchronous replicas", "named standbys", "disturbance", "resumed",
-        "killed while suspended", "machine lost for good", "last copy promoted", "rewind retried",
+        "killed while suspended", "machine lost for good", "last copy promoted", "rewind retried", "clone starts without its source",
+        "crashed standby diverged", "source lost while pg_rewind writes",
     ]
 
     @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {

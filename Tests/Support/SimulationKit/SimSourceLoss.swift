@@ -25,6 +25,9 @@ enum SimSourceLoss {
         let isAtEndOfClone = !rewinds && delay < milliseconds(300)
         if isAtEndOfClone {
             guard sim.run(atMost: seconds(20), until: { survivor.postgres.files.marker == .cloneComplete }) else { return }
+        } else if rewinds, delay < milliseconds(300) {
+            guard sim.run(atMost: seconds(20), until: { survivor.postgres.files.isTorn }) else { return }
+            sim.mark("source lost while pg_rewind writes")
         } else {
             sim.run(for: delay)
         }
@@ -51,6 +54,12 @@ enum SimSourceLoss {
         primary.postgres.files.flushed = primary.postgres.files.records.count
         primary.crash()
         let hasFailedOver = sim.run(atMost: seconds(20)) { sim.primary === replica }
+        if sim.random.chance(0.3) {
+            // It was started as a standby meanwhile, and crashed again.
+            (primary.postgres.files.wasStandby, primary.postgres.files.hasStandbySignal) = (true, true)
+            primary.postgres.files.state = .inArchiveRecovery
+            sim.mark("crashed standby diverged")
+        }
         primary.boot()
         return hasFailedOver
     }
