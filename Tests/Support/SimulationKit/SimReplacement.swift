@@ -33,6 +33,7 @@ final class SimReplacement {
             isUnderWay = outcome == nil
             guard let outcome else { break }
             replacement.advance(after: outcome)
+            IdentityChecker.judge(files: postgres.files, on: postgres.machine.name, sim)
         }
         IdentityChecker.judge(before: before, after: postgres.files, on: postgres.machine.name, sim)
     }
