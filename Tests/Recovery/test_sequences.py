@@ -45,6 +45,12 @@ def apply_faults(lab, sequence, snapshots):
         time.sleep(step.pause)
 
 
+def is_half_rewound(node):
+    """pg_rewind itself said that it lost its source while it was overwriting files, and no clone has replaced them yet."""
+    is_unfinished = '"isComplete":false' in node.run("cat /var/lib/pgbastion/postgresql/job.json", check=False)
+    return is_unfinished and "pg_rewind: error: unexpected result while fetching remote files" in node.journal("--unit=pgbastion")
+
+
 def run_sequence(seed, lab):
     sequence = draw(seed)
     lab.log(str(sequence))
@@ -64,8 +70,12 @@ def run_sequence(seed, lab):
 
         # No warning excuses the loss of a row that is still on an undamaged volume.
         damaged = sequence.nodes_with("wipe data", "revert data", "revert machine")
-        safe = on_every_node if len(damaged) < sequence.size else in_every_snapshot
-        follow_hints(lab, nodes, at_risk=lambda: lab.ledger.acknowledged - safe if damaged else set())
+
+        def at_risk():
+            has_intact_volume = any(node.number not in damaged and not is_half_rewound(node) for node in nodes)
+            return lab.ledger.acknowledged - (on_every_node if has_intact_volume else in_every_snapshot) if damaged else set()
+
+        follow_hints(lab, nodes, at_risk=at_risk)
         for node in nodes:
             insert = f"psql postgresql://shop:secret@{node.address}/postgres -c 'INSERT INTO visits DEFAULT VALUES'"
             wait(f"a commit through the proxy of {node.name}", 60, partial(node.run, insert, timeout=20))
