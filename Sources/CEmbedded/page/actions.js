@@ -74,15 +74,14 @@ function enterToken() {
   const trouble = make('p', { class: 'error', role: 'alert' });
   const use = make('button', { type: 'button', class: 'main', id: 'use-token' }, 'Use token');
   const tryIt = async () => {
-    const before = page.token;
-    page.token = field.value.trim();
+    const token = field.value.trim();
     try {
-      await ask('/v1/operations/pause?dry_run=true', {});
+      await ask('/v1/operations/pause?dry_run=true', {}, token);
+      page.token = token;
       sessionStorage.setItem('pgbastion-token', page.token);
       byId('dialog').close();
       if (page.status) render(); else look();
     } catch (error) {
-      page.token = before;
       trouble.textContent = problem(error);
     }
   };

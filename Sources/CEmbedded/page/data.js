@@ -46,9 +46,9 @@ function clock(text) {
 
 // --- asking this node ---
 
-async function ask(path, body) {
+async function ask(path, body, token = page.token) {
   const headers = {};
-  if (page.token) headers.Authorization = 'Bearer ' + page.token;
+  if (token) headers.Authorization = 'Bearer ' + token;
   const options = { headers, cache: 'no-store' };
   if (body !== undefined) {
     const id = 'ui-' + Array.from(crypto.getRandomValues(new Uint8Array(8)), byte => byte.toString(16).padStart(2, '0')).join('');
