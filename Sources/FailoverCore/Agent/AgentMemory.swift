@@ -13,14 +13,7 @@ struct AgentMemory: Sendable {
     private(set) var applied: ManagedSettings?
     /// How the next start was prepared: with or without `standby.signal` (AG14).
     private(set) var preparedStart: StartKind?
-    private(set) var received: ReceivedPosition?
-    private(set) var receivedBallot = FencingToken.never
-    /// The ballot for which the running `stopReceiver` was begun: what it measures answers no later one.
-    private var stoppingBallot = FencingToken.never
-    var persistingBallot = FencingToken.never
-    var wantedBallot = FencingToken.never
-    var pledgeAnswered = false
-    private(set) var pledgeFailures: PledgeFailures = PledgeFailures()
+    var pledge: PledgeTracker = PledgeTracker()
     /// Nothing is tried again before this instant, after a failure.
     private(set) var retryAt: ClockStamp?
     private(set) var rewindFailed = false
@@ -29,42 +22,14 @@ struct AgentMemory: Sendable {
     /// A failed recovery has a delay of its own, which must not hold up `node reinit`.
     private var failedRecovery: (request: RecoveryRequest, retryAt: ClockStamp)?
     var state = "starting"
-    var promoted: PromotionReport?
+    var promotion: PromotionTracker = PromotionTracker()
     var failedToken: FencingToken?
     var failure: String?
-    var reservedFor: FencingToken?
-    /// The appointed node has looked for sessions that hold up its replay.
-    var freedFor: FencingToken?
-    var checkpointedFor: FencingToken?
-    var rolesFor: FencingToken?
-    var rolesEnsuredAt: ClockStamp?
-    var slotsKept: [String] = []
-    /// Slots of removed members, until a listing shows that they are gone.
-    var slotsToDrop: Set<String> = []
-    var slotsAt: ClockStamp?
+    var physicalSlots: PhysicalSlotTracker = PhysicalSlotTracker()
     /// AG26: the logical ones.
     var slots = SlotMemory()
-    var slotsMovedAt: ClockStamp?
-    /// SE9: since when a new session shows the names of `settlingGeneration`, and the flush position sampled 1 s later.
-    var settlingGeneration: UInt64?
-    var settlingSince: ClockStamp?
-    var settlingTarget: LSN?
-    var settledGeneration: UInt64?
-    var directiveResults: [String: String?] = [:]
-    var runningDirective: String?
-    /// RESTART: the checkpoint that makes the stop short was begun for this directive.
-    var checkpointedForRestart: String?
-    /// RESTART: since when the server does not answer, and for how long it did not.
-    var stoppedForRestart: (id: String, at: ClockStamp)?
-    /// RESTART: the guard had to force the stop of this directive.
-    var forcedRestart: String?
-    var outages: [String: Double] = [:]
-    /// The clone or rewind of `runningDirective` was begun.
-    var reinitialized = false
-    /// Starts that PostgreSQL had refused before then.
-    var earlierRefusals: Int = 0
-    /// Of the main lane, since `runningDirective` began.
-    var failures: FailureStreak = FailureStreak()
+    var settlement: SettlementTracker = SettlementTracker()
+    var directives: DirectiveTracker = DirectiveTracker()
     /// Why the latest clone was begun.
     var cloneReason: String?
     private(set) var delayed: DelayedReplica = DelayedReplica()
@@ -106,10 +71,9 @@ struct AgentMemory: Sendable {
         if !runs && wasRunning {
             startAskedAt = nil
             stopped = nil
-            // The next start as a standby drops the numbers that were reserved.
-            reservedFor = nil
             applied = nil
-            pledgeFailures = PledgeFailures()
+            promotion.serverStopped()
+            pledge.serverStopped()
         }
         if runs { (preparedStart, rewindFailed) = (nil, false) }
         wasRunning = runs
@@ -127,11 +91,8 @@ struct AgentMemory: Sendable {
         let shownNames: String? = job == nil && pledgeJob == nil ? c.server?.synchronousStandbyNames : nil
         placeholder.observe(standbyNames: applied?.synchronousStandbyNames ?? shownNames, isRunning: runs, now: c.now)
         slots.observe(c)
-        let open = Set(c.state.directives.filter { $0.targetNode == c.me && $0.isOpen }.map(\.id))
-        directiveResults = directiveResults.filter { open.contains($0.key) }
-        outages = outages.filter { open.contains($0.key) }
-        if let id = runningDirective, !open.contains(id) { runningDirective = nil }
-        if c.state.primary?.token != promoted?.token { promoted = nil }
+        directives.keep(open: Set(c.state.directives.filter { $0.targetNode == c.me && $0.isOpen }.map(\.id)))
+        promotion.observe(currentToken: c.state.primary?.token)
         if c.state.primary?.token != failedToken {
             failedToken = nil
             failure = nil
@@ -147,7 +108,7 @@ struct AgentMemory: Sendable {
             if changesData(action) { stopped = nil }
         case .pledge:
             pledgeJob = action
-            stoppingBallot = wantedBallot
+            pledge.beginStoppingReceiver()
         case .background:
             backgroundJob = action
             if case .carrySlots = action { slots.looks() }
@@ -159,7 +120,7 @@ struct AgentMemory: Sendable {
         switch AgentMemory.lane(of: action) {
         case .main:
             job = nil
-            failures.record(action: action, outcome: outcome, now: now)
+            directives.record(action: action, outcome: outcome, now: now)
         case .pledge: pledgeJob = nil
         case .background: backgroundJob = nil
         case .upgrade: upgrade.isBusy = false
@@ -167,13 +128,14 @@ struct AgentMemory: Sendable {
         if case .upgrade(let step, let record) = action {
             upgrade.finish(step: step, of: record, outcome: outcome, now: now)
             guard step.needsStoppedServer else { return }
-            (stopped, applied, preparedStart, slotsAt) = (nil, nil, nil, nil)
+            (stopped, applied, preparedStart) = (nil, nil, nil)
+            physicalSlots.dataReplaced()
             return watch.dataReplaced(now: now)
         }
         if case .identifyUpstream = action { upstream.record(outcome: outcome) }
         if case .failed(let error) = outcome {
             watch.note(error)
-            if case .stopReceiver = action { pledgeFailures.record(error, ballot: stoppingBallot, now: now) }
+            if case .stopReceiver = action { pledge.stopFailed(error: error, now: now) }
             // initdb's options or `hooks.post_init`: another attempt is unlikely to end differently.
             let isRejected: Bool = action == .initialize && error.code == .invalidConfiguration
             if changesData(action) { restoreError = progress.kind == "restore" || isRejected ? error.description : nil }
@@ -196,10 +158,11 @@ struct AgentMemory: Sendable {
                 // AG19: a source that does not answer is no reason to clone.
                 if error.code == .unavailable { copies.failed(source, now) } else { rewindFailed = true }
             }
-            forgetAttempt(action)
+            if case .dropCopies = action { slots.dropFailed() }
+            promotion.forget(failed: action)
             // Data that is still in force may have lost its `standby.signal`.
             if changesData(action) { (stopped, preparedStart) = (nil, nil) }
-            if case .checkpoint = action, let id = orderedCheckpoint { directiveResults[id] = .some(error.message) }
+            if case .checkpoint = action { directives.checkpointEnded(error: error.message) }
             return
         }
         switch (action, outcome) {
@@ -208,8 +171,7 @@ struct AgentMemory: Sendable {
             stopped = server
             stoppedAt = now
         case (.stopReceiver(let settings), .stoppedReceiving(let position)):
-            received = position
-            receivedBallot = stoppingBallot
+            pledge.receiverStopped(at: position)
             applied = settings
         case (.leaveGap, _): slots.gap?.didExtend()
         case (_, .carried(let copies)): slots.looked(copies, now: now)
@@ -233,33 +195,15 @@ struct AgentMemory: Sendable {
             delayed = DelayedReplica()
             copies = CopyPause()
             watch.dataReplaced(now: now)
-        case (.checkpoint, _):
-            if let id = orderedCheckpoint {
-                directiveResults[id] = .some(nil)
-                runningDirective = nil
-            }
+        case (.checkpoint, _): directives.checkpointEnded(error: nil)
         default: break
         }
     }
-
-    /// The CHECKPOINT directive of a switchover that is being carried out; other directives are not done by a checkpoint.
-    private var orderedCheckpoint: String? { runningDirective.flatMap { $0.contains("-checkpoint-") ? $0 : nil } }
 
     private func changesSettings(_ action: PostgresAction) -> Bool {
         switch action {
         case .applySettings, .stopReceiver, .proveSynchronousWait, .prepareStandby, .prepareInPlaceStart: true
         default: false
-        }
-    }
-
-    /// What did not succeed is to be done again.
-    private mutating func forgetAttempt(_ action: PostgresAction) {
-        switch action {
-        case .dropCopies: slots.dropFailed()
-        case .reserveTimeline: reservedFor = nil
-        case .ensureRoles: rolesFor = nil
-        case .checkpoint: checkpointedFor = nil
-        default: break
         }
     }
 
@@ -286,8 +230,6 @@ struct AgentMemory: Sendable {
         lookedAt = c.now
         return true
     }
-
-    mutating func forgetReceived() { receivedBallot = .never }
 
     enum StartKind: Sendable { case standby, inPlace }
     enum Lane { case main, pledge, background, upgrade }

@@ -26,7 +26,7 @@ extension NodeAgent {
     private func mayRestartForSlots(_ missing: [String], _ primary: PrimaryRecord, _ c: AgentContext) -> Bool {
         let rest = memory.slots.restartedAt.map { c.now.since($0) }
         if isSwitchoverTarget(c) { return rest.map { $0 >= SlotMemory.shortPause } ?? true }
-        guard c.state.operation == nil, c.state.paused == nil, c.state.hold == nil, memory.runningDirective == nil,
+        guard c.state.operation == nil, c.state.paused == nil, c.state.hold == nil, memory.directives.running == nil,
             rest.map({ $0 >= SlotMemory.pause }) ?? true, !isOld(missing, c).isEmpty
         else { return false }
         // One after the other, by name, and only while all others stream: commits and readers go on.

@@ -3,24 +3,21 @@ import ClusterModel
 /// SE3: a node that pledged follows no primary with a token below the ballot, for ever.
 extension NodeAgent {
     mutating func pledgeSteps(_ c: AgentContext) -> [AgentStep] {
-        let ballot = memory.wantedBallot
-        guard ballot > .never, !memory.pledgeAnswered, ballot > c.state.lastToken else { return [] }
+        let ballot = memory.pledge.wantedBallot
+        guard ballot > .never, !memory.pledge.isAnswered, ballot > c.state.lastToken else { return [] }
         var steps: [AgentStep] = [.watchClosely]
-        if c.pledgedBallot < ballot, memory.persistingBallot != ballot {
-            memory.persistingBallot = ballot
-            steps.append(.persistPledge(ballot))
-        }
+        if c.pledgedBallot < ballot, memory.pledge.beginPersisting() { steps.append(.persistPledge(ballot)) }
         // A settings job that is under way may set the receiver free again: it ends first.
         guard memory.pledgeJob == nil, memory.job == nil else { return steps }
         if let server = c.server, server.isInRecovery {
             // The pledge of a paused replica would exclude it from this failover.
             if needsLargerSettings(c) { return steps }
-            if memory.receivedBallot == ballot {
-                if c.pledgedBallot >= ballot, let received = memory.received {
-                    memory.pledgeAnswered = true
+            if let received = memory.pledge.position {
+                if c.pledgedBallot >= ballot {
+                    memory.pledge.noteAnswered()
                     steps.append(.answerPledge(answer(ballot, running: received, server, c)))
                 }
-            } else if memory.pledgeFailures.requireShutdown(for: ballot) {
+            } else if memory.pledge.failures.requireShutdown(for: ballot) {
                 steps.append(.order(.stop(budgetMilliseconds: 3000)))
             } else {
                 steps.append(.act(.stopReceiver(settings(upstream: nil, c))))
@@ -42,7 +39,7 @@ extension NodeAgent {
         if memory.applied?.upstream != nil {
             return memory.retryAt == nil ? [.act(.prepareStandby(settings(upstream: nil, c)))] : []
         }
-        memory.pledgeAnswered = true
+        memory.pledge.noteAnswered()
         return [
             .answerPledge(
                 Pledge(

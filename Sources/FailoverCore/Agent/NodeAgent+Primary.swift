@@ -11,7 +11,7 @@ extension NodeAgent {
         }
         guard c.guardStatus?.postmasterPID != nil else {
             // It was promoted and ended before that was recorded: it is restarted in place once it is (DE1).
-            if memory.promoted?.token == primary.token { return [.watchClosely] }
+            if memory.promotion.report?.token == primary.token { return [.watchClosely] }
             memory.state = "starting"
             return startAsStandby(settings(upstream: nil, c), c)
         }
@@ -24,9 +24,9 @@ extension NodeAgent {
         if c.guardStatus?.state != .primary, let objection: String = memory.delayed.objection(node: c.me, state: c.state) {
             return fail(primary.token, objection)
         }
-        if server.timeline.next != primary.timeline, memory.reservedFor != primary.token {
+        if server.timeline.next != primary.timeline, !memory.promotion.hasReservedTimeline(token: primary.token) {
             guard memory.retryAt == nil else { return [.watchClosely] }
-            memory.reservedFor = primary.token
+            memory.promotion.noteTimelineReserved(token: primary.token)
             return [.act(.reserveTimeline(primary.timeline)), .watchClosely]  // AG9
         }
         // SE8: it begins under names that nobody has. A replica that has pledged shows them already.
@@ -48,8 +48,7 @@ extension NodeAgent {
     /// The server was told. Nobody else changes anything here now, so it is asked for its role alone, and not for everything it knows.
     private mutating func finishPromotion(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
         var steps: [AgentStep] = []
-        if memory.freedFor != primary.token || memory.freeReplayAt.map({ c.now.raw >= $0.raw }) ?? true {
-            memory.freedFor = primary.token
+        if memory.promotion.takeFreeReplay(token: primary.token) || memory.freeReplayAt.map({ c.now.raw >= $0.raw }) ?? true {
             steps.append(freeReplay(resumes: true, c))
         }
         if memory.backgroundJob == nil { steps.append(.act(.awaitPromotion)) }
@@ -68,7 +67,7 @@ extension NodeAgent {
         guard c.guardStatus?.state == .primary, c.holdsLease, server.timeline == primary.timeline,
             let fork = server.history.last?.switchPoint ?? (isFirstTimeline(server) ? .zero : nil)
         else { return nil }
-        memory.promoted = PromotionReport(token: primary.token, timeline: server.timeline, forkLSN: fork)
+        memory.promotion.record(report: PromotionReport(token: primary.token, timeline: server.timeline, forkLSN: fork))
         return nil
     }
 
@@ -94,12 +93,9 @@ extension NodeAgent {
         memory.state = "running"
         // First of all: commits wait for the names under which they are acknowledged.
         if let step = keepSynchronous(server, c) { return [step] }
-        // AG23: changed roles are repaired, but at intervals, in case something keeps changing them.
-        let repairsRoles: Bool = server.roleProblems != nil && memory.rolesEnsuredAt.map { c.now.since($0) >= .seconds(2) } ?? true
-        if memory.rolesFor != primary.token || repairsRoles {
+        if memory.promotion.needsRoles(token: primary.token, hasProblems: server.roleProblems != nil, now: c.now) {
             guard memory.retryAt == nil else { return [] }
-            memory.rolesFor = primary.token
-            memory.rolesEnsuredAt = c.now
+            memory.promotion.noteRolesEnsured(token: primary.token, now: c.now)
             return [.act(.ensureRoles)]
         }
         return background(primary, server, c)
@@ -108,7 +104,7 @@ extension NodeAgent {
     /// The server ended under the lease: look at its files, then wait for the leader's decision (DE1).
     private mutating func afterStop(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
         guard c.isStopped, memory.retryAt == nil else { return [.watchClosely] }
-        if case .restartInPlace(primary.token) = c.order, c.holdsLease, memory.wantedBallot <= c.state.lastToken {
+        if case .restartInPlace(primary.token) = c.order, c.holdsLease, memory.pledge.wantedBallot <= c.state.lastToken {
             return startInPlace(primary, c)
         }
         return memory.stopped == nil ? [.act(.inspectStopped), .watchClosely] : [.watchClosely]
@@ -125,8 +121,8 @@ extension NodeAgent {
         switch operation.phase {
         case .checkpoint:
             let id = "\(operation.id)-checkpoint-\(operation.fromToken)"
-            guard memory.directiveResults[id] == nil, memory.backgroundJob == nil, !isAwaitingSlots(operation, c) else { return nil }
-            memory.runningDirective = id
+            guard !memory.directives.hasResult(id: id), memory.backgroundJob == nil, !isAwaitingSlots(operation, c) else { return nil }
+            memory.directives.beginCheckpoint(id: id)
             return [.act(.checkpoint)]
         case .stop:
             if c.guardStatus?.postmasterPID != nil {
@@ -150,37 +146,12 @@ extension NodeAgent {
         {
             guard memory.retryAt == nil else { return nil }
             let turnsWaitingOn = server.synchronousStandbyNames.isEmpty && !wanted.synchronousStandbyNames.isEmpty
-            memory.settlingSince = nil
+            memory.settlement.namesChanged()
             return .act(turnsWaitingOn ? .proveSynchronousWait(wanted) : .applySettings(wanted))
         }
-        settle(server, synchronous, c)
+        guard let cluster = c.state.cluster?.id else { return nil }
+        memory.settlement.observe(server: server, synchronous: synchronous, cluster: cluster, readAt: c.facts?.begunAt ?? c.now, now: c.now)
         return nil
-    }
-
-    private mutating func settle(_ server: ServerFacts, _ synchronous: SynchronousRecord, _ c: AgentContext) {
-        guard let rule = synchronous.current, let cluster = c.state.cluster else { return }
-        if memory.settlingGeneration != synchronous.generation || memory.settlingSince == nil {
-            memory.settlingGeneration = synchronous.generation
-            memory.settlingSince = c.now
-            memory.settlingTarget = nil
-        }
-        // AS5: facts whose reading began 1 s after the names were first seen.
-        guard memory.settledGeneration != synchronous.generation, let since = memory.settlingSince,
-            (c.facts?.begunAt ?? c.now).since(since) >= .seconds(1)
-        else { return }
-        guard rule.required > 0 else {
-            // The shown value proves nothing: commits go on when none of them waits any more.
-            guard server.commitsWaiting ?? 0 == 0 else { return }
-            memory.settledGeneration = synchronous.generation
-            return
-        }
-        guard let target = memory.settlingTarget else {
-            memory.settlingTarget = server.flushLSN
-            return
-        }
-        let names = Set(rule.members.map { applicationName(cluster: cluster.id, node: $0.node) })
-        let reached = server.replicas.filter { names.contains($0.applicationName) && ($0.flushLSN ?? .zero) >= target }
-        if reached.count >= rule.required { memory.settledGeneration = synchronous.generation }
     }
 
     private mutating func background(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> [AgentStep] {
@@ -188,9 +159,8 @@ extension NodeAgent {
         if isBehindRequestedWAL(server, c) { return [.act(.leaveGap)] }
         if let confirmed = memory.slots.takeConfirmed() { return [.act(.advanceSlots(confirmed))] }
         if let step = slots(c) ?? moveSlots(primary, server, c) ?? keepPermanentSlots(server, c) { return [step] }
-        if memory.checkpointedFor != primary.token {
+        if memory.promotion.takeCheckpoint(token: primary.token) {
             // A rewind needs a checkpoint on the new timeline (AG19); nobody waits for it (D34).
-            memory.checkpointedFor = primary.token
             return [.act(.checkpoint)]
         }
         return c.facts?.unfinishedJob != nil ? [.act(.finishRejoin)] : []
@@ -211,16 +181,7 @@ extension NodeAgent {
         let others: [NodeName] = c.state.dataNodes.map(\.name).filter { $0 != c.me && c.state.postgresUpgrade?.retains(node: $0) != true }
         let keepsSlots: Bool = c.isAppointed || !c.state.isTaggedNostream(c.me)
         let keep: [String] = others.filter { keepsSlots && !c.state.isTaggedNostream($0) }.map(\.slotName)
-        let isDue = memory.slotsAt.map { c.now.since($0) >= .seconds(10) } ?? true
-        guard isDue || keep != memory.slotsKept else { return nil }
-        let listed = Set(c.server?.slots.map(\.name) ?? [])
-        let ofMembers: [String] = others.map(\.slotName)
-        memory.slotsToDrop.formUnion(memory.slotsKept + ofMembers)
-        memory.slotsToDrop = memory.slotsToDrop.subtracting(keep).intersection(listed.union(memory.slotsKept))
-        memory.slotsKept = keep
-        memory.slotsAt = c.now
-        // A member leaves its slot by itself; a clone that runs on it is not interrupted.
-        let inUse: [String] = c.server?.slots.filter { $0.isActive && ofMembers.contains($0.name) }.map(\.name) ?? []
-        return .act(.ensureSlots(keep: keep, drop: memory.slotsToDrop.subtracting(inUse).sorted()))
+        let action = memory.physicalSlots.ensure(keep: keep, ofMembers: others.map(\.slotName), present: c.server?.slots ?? [], now: c.now)
+        return action.map { .act($0) }
     }
 }

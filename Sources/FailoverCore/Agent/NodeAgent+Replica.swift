@@ -5,7 +5,7 @@ extension NodeAgent {
     /// AG8: another node is the primary and serves.
     mutating func follow(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
         // SE3: also a pledge that is asked for but not durable yet.
-        guard primary.token >= max(c.pledgedBallot, memory.wantedBallot), let upstream = c.state.endpoint(of: primary.node) else {
+        guard primary.token >= max(c.pledgedBallot, memory.pledge.wantedBallot), let upstream = c.state.endpoint(of: primary.node) else {
             return []
         }
         var wanted = settings(upstream: c.usesArchiveOnly ? nil : streamSource(under: primary.node, primary.timeline, c), c)
@@ -54,12 +54,12 @@ extension NodeAgent {
     /// anybody before that, so it can still be given up without a trace. nil: this one has to wait until it serves.
     mutating func followAppointed(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep]? {
         guard let operation = c.state.operation, operation.kind == .failover || operation.kind == .switchover, c.state.barrier == nil,
-            primary.token >= max(c.pledgedBallot, memory.wantedBallot), let upstream = c.state.endpoint(of: primary.node),
+            primary.token >= max(c.pledgedBallot, memory.pledge.wantedBallot), let upstream = c.state.endpoint(of: primary.node),
             let appointed = c.report(of: primary.node), appointed.memberID == primary.memberID, appointed.acknowledgesWhenServing == true,
             let server = c.server, server.isInRecovery, let proof = c.state.certificates.last(where: { $0.newToken == primary.token }),
             server.end <= proof.chosen, !c.usesArchiveOnly
         else { return nil }
-        memory.forgetReceived()
+        memory.pledge.receiverMayRun()
         let wanted = settings(upstream: upstream, c)
         guard memory.applied != wanted, memory.retryAt == nil else { return [] }
         return [.act(.applySettings(wanted))]
@@ -75,13 +75,13 @@ extension NodeAgent {
     /// AG12: while paused nothing is started by itself; what an operation or directive asks for is.
     func mayStart(_ c: AgentContext) -> Bool {
         guard c.state.paused != nil else { return true }
-        return c.state.operation?.from == c.me || isSwitchoverTarget(c) || memory.runningDirective != nil
+        return c.state.operation?.from == c.me || isSwitchoverTarget(c) || memory.directives.running != nil
     }
 
     private mutating func followRunning(_ wanted: ManagedSettings, _ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
         guard let server = c.server else { return [] }
         guard server.isInRecovery else { return [] }
-        memory.forgetReceived()
+        memory.pledge.receiverMayRun()
         let streams = server.receiver?.status == "streaming"
         if memory.applied != wanted || (!streams && !isInForce(wanted, server, c)) {
             return memory.retryAt == nil ? [.act(.applySettings(wanted)), .watchClosely] : []
@@ -207,25 +207,25 @@ extension NodeAgent {
             $0.targetNode == c.me && $0.isOpen && ($0.type == .rewind || $0.type == .basebackup)
         }
         guard let directive = mine, c.leaderReport != nil, let origin = reinitializationOrigin(directive, c) else { return nil }
-        guard memory.directiveResults[directive.id] == nil else { return nil }
-        if memory.runningDirective != directive.id {
+        guard !memory.directives.hasResult(id: directive.id) else { return nil }
+        if memory.directives.running != directive.id {
             guard memory.backgroundJob == nil else { return [] }
-            memory.runningDirective = directive.id
-            memory.reinitialized = false
-            memory.failures = FailureStreak()
+            memory.directives.beginReinitialization(id: directive.id)
         }
-        let keptOldData: Bool = memory.failures.copyError != nil && c.facts?.dataDirectory == .present && c.facts?.unfinishedJob == nil
+        let keptOldData: Bool =
+            memory.directives.failures.copyError != nil && c.facts?.dataDirectory == .present && c.facts?.unfinishedJob == nil
         if let error: String = reinitializationError(c) {
-            memory.directiveResults[directive.id] =
+            let message: String =
                 keptOldData
-                ? "\(memory.failures.copyError ?? error); the node keeps its data: correct the cause, then repeat the command"
+                ? "\(memory.directives.failures.copyError ?? error); the node keeps its data: correct the cause, then repeat the command"
                 : "\(error); the node keeps trying: correct the cause, then see `pgbastion status`"
+            memory.directives.report(id: directive.id, error: message)
             return nil
         }
-        if memory.reinitialized, !(keptOldData && memory.failures.isCopyErrorTransient) {
+        if memory.directives.hasReinitialized, !(keptOldData && memory.directives.failures.isCopyErrorTransient) {
             // After a copy that was refused, the old data stream again.
             let isFollowing: Bool = c.server?.receiver?.status == "streaming" || c.isReplayingArchive
-            if isFollowing { memory.directiveResults[directive.id] = .some(memory.failures.copyError) }
+            if isFollowing { memory.directives.report(id: directive.id, error: memory.directives.failures.copyError) }
             return nil
         }
         if c.guardStatus?.postmasterPID != nil { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
@@ -241,8 +241,7 @@ extension NodeAgent {
                 byRewind = origin.endpoint.node == primary.node || version >= 140_000
             }
         }
-        memory.reinitialized = true
-        memory.earlierRefusals = c.facts?.refusal?.count ?? 0
+        memory.directives.noteCopyStarted(refusals: c.facts?.refusal?.count ?? 0)
         memory.cloneReason = "requested by `pgbastion node reinit`"
         guard !byRewind else { return [.act(.rewind(source: origin.endpoint))] }
         let keepOld = directive.params["keep_old_seconds"].flatMap { UInt64($0) }
@@ -252,9 +251,9 @@ extension NodeAgent {
     }
 
     private func reinitializationError(_ c: AgentContext) -> String? {
-        if let error: String = memory.failures.persistentError { return error }
-        guard memory.reinitialized, c.guardStatus?.postmasterPID == nil, let refusal: StartRefusal = c.facts?.refusal,
-            refusal.count >= memory.earlierRefusals + 2
+        if let error: String = memory.directives.failures.persistentError { return error }
+        guard memory.directives.hasReinitialized, c.guardStatus?.postmasterPID == nil, let refusal: StartRefusal = c.facts?.refusal,
+            refusal.count >= memory.directives.earlierRefusals + 2
         else { return nil }
         return "PostgreSQL does not start: \(refusal.reason)"
     }

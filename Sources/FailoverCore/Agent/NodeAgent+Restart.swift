@@ -8,38 +8,32 @@ extension NodeAgent {
     /// nil: nothing is left to do here but what the ordinary rows do.
     mutating func restart(_ c: AgentContext) -> [AgentStep]? {
         let mine = c.state.directives.first { $0.targetNode == c.me && $0.isOpen && $0.type == .restart }
-        guard let directive = mine, c.leaderReport != nil, memory.directiveResults[directive.id] == nil else { return nil }
+        guard let directive = mine, c.leaderReport != nil, !memory.directives.hasResult(id: directive.id) else { return nil }
         guard directive.token == c.state.primary?.token ?? .never else {
-            memory.directiveResults[directive.id] = "D36: another node was promoted meanwhile"
+            memory.directives.report(id: directive.id, error: "D36: another node was promoted meanwhile")
             return nil
         }
         if let pid = c.guardStatus?.postmasterPID, directive.params["pid"] == "\(pid)" { return stopForRestart(directive, c) }
-        if memory.runningDirective != directive.id {
+        if memory.directives.running != directive.id {
             guard memory.backgroundJob == nil else { return nil }
-            memory.runningDirective = directive.id
-            memory.failures = FailureStreak()
+            memory.directives.begin(id: directive.id)
         }
         if c.guardStatus?.lastExit?.cause == .fenced, directive.params["pid"] != nil {
             // A stop that is forced after the shutdown checkpoint, for a frozen replica's sake, does no harm.
-            memory.forcedRestart = memory.stopped?.isCleanShutdown == true ? nil : directive.id
+            memory.directives.noteStop(id: directive.id, wasForced: memory.stopped?.isCleanShutdown != true)
         }
-        if c.guardStatus?.postmasterPID == nil, let error: String = memory.failures.persistentError {
-            memory.directiveResults[directive.id] = "PostgreSQL does not start: \(error)"
-            memory.runningDirective = nil
+        if c.guardStatus?.postmasterPID == nil, let error: String = memory.directives.failures.persistentError {
+            memory.directives.finish(id: directive.id, error: "PostgreSQL does not start: \(error)")
             return nil
         }
         // Once may be chance; twice for a reason of its own needs somebody.
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal, refusal.count >= 2 {
-            memory.directiveResults[directive.id] = "PostgreSQL does not start: \(refusal.reason)"
-            memory.runningDirective = nil
+            memory.directives.finish(id: directive.id, error: "PostgreSQL does not start: \(refusal.reason)")
             return nil
         }
         if let server = c.server, server.isInRecovery || c.holdsLease {
-            let since = memory.stoppedForRestart.flatMap { $0.id == directive.id ? $0.at : nil }
-            memory.outages[directive.id] = since.map { Double(c.now.since($0).inMilliseconds) / 1000 }
-            let forced: String? = memory.forcedRestart == directive.id ? Self.forcedStopMessage(isReplica: server.isInRecovery) : nil
-            memory.directiveResults[directive.id] = .some(forced)
-            memory.runningDirective = nil
+            memory.directives.finishRestart(
+                id: directive.id, now: c.now, forcedStopError: Self.forcedStopMessage(isReplica: server.isInRecovery))
         }
         return nil
     }
@@ -51,13 +45,10 @@ extension NodeAgent {
 
     private mutating func stopForRestart(_ directive: DirectiveRecord, _ c: AgentContext) -> [AgentStep]? {
         guard memory.backgroundJob == nil else { return [.watchClosely] }
-        if c.holdsLease, memory.checkpointedForRestart != directive.id {
-            memory.checkpointedForRestart = directive.id
+        if c.holdsLease, memory.directives.takeCheckpointBeforeRestart(id: directive.id) {
             return [.act(.checkpoint), .watchClosely]
         }
-        memory.runningDirective = directive.id
-        memory.failures = FailureStreak()
-        if memory.stoppedForRestart?.id != directive.id { memory.stoppedForRestart = (directive.id, c.now) }
+        memory.directives.beginStop(id: directive.id, now: c.now)
         return [.order(.stop(budgetMilliseconds: 5000)), .watchClosely]
     }
 }

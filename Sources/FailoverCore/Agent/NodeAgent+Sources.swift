@@ -29,7 +29,7 @@ extension NodeAgent {
     /// AG20: nobody connects to the slot of a replica that follows another one. It is moved after the replica, so that the replica
     /// can come here at any time, and the primary keeps no WAL that it has.
     mutating func moveSlots(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> AgentStep? {
-        guard memory.slotsMovedAt.map({ c.now.since($0) >= .seconds(10) }) ?? true else { return nil }
+        guard memory.physicalSlots.mayAdvance(now: c.now) else { return nil }
         var positions: [String: LSN] = [:]
         for node in c.state.dataNodes where c.state.wantedUpstream(of: node.name, under: c.me) != nil {
             guard let report = c.report(of: node.name), report.isStreaming, let end = report.position, end.timeline == primary.timeline,
@@ -39,7 +39,7 @@ extension NodeAgent {
             positions[slot.name] = end.lsn
         }
         guard !positions.isEmpty else { return nil }
-        memory.slotsMovedAt = c.now
+        memory.physicalSlots.noteAdvanced(now: c.now)
         return .act(.moveSlots(positions))
     }
 
@@ -47,7 +47,7 @@ extension NodeAgent {
     ///
     /// - Parameter source: The node whose slots the consumers use; nil: this node, in a standby cluster.
     mutating func advanceReplicaSlots(following source: NodeName?, _ c: AgentContext) -> AgentStep? {
-        guard memory.slotsMovedAt.map({ c.now.since($0) >= .seconds(10) }) ?? true, let server = c.server,
+        guard memory.physicalSlots.mayAdvance(now: c.now), let server = c.server,
             let replayed = server.replayedLSN
         else { return nil }
         var originals: [SlotFacts] = []
@@ -61,7 +61,7 @@ extension NodeAgent {
             members: members.filter { $0 != c.me.slotName }, permanent: c.state.isStandby ? [] : permanent, replica: server.slots,
             replayed: replayed, primary: originals)
         guard !positions.isEmpty else { return nil }
-        memory.slotsMovedAt = c.now
+        memory.physicalSlots.noteAdvanced(now: c.now)
         return .act(.moveSlots(positions))
     }
 

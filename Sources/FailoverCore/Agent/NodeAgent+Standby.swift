@@ -14,7 +14,7 @@ extension NodeAgent {
         if c.guardStatus?.postmasterPID != nil { return keepRunning(wanted, c) }
         // As after a switchover, the former primary starts again during a pause too.
         let wasPrimary: Bool = standby.demotion?.node == c.me && c.facts?.control?.state == .shutDown
-        guard c.isStopped, memory.retryAt == nil, c.state.paused == nil || memory.runningDirective != nil || wasPrimary else { return [] }
+        guard c.isStopped, memory.retryAt == nil, c.state.paused == nil || memory.directives.running != nil || wasPrimary else { return [] }
         guard c.facts?.dataDirectory == .present else { return copy.map { cloneFrom($0, reason: "the data directory is empty") } ?? [] }
         if let job = c.facts?.unfinishedJob, !job.isComplete {
             return copy.map { cloneFrom($0, reason: "D48: the last \(job) did not finish") } ?? []

@@ -155,8 +155,7 @@ package struct NodeAgent: Sendable {
     package mutating func started(_ action: PostgresAction, now: ClockStamp) { memory.start(action, now: now) }
 
     package mutating func received(pledgeRequest ballot: FencingToken) {
-        memory.wantedBallot = max(memory.wantedBallot, ballot)
-        memory.pledgeAnswered = false
+        memory.pledge.request(ballot: ballot)
     }
 
     /// What the leader is told; never in the log.
@@ -168,14 +167,14 @@ package struct NodeAgent: Sendable {
         r.stopped = c.isStopped && RecoveryRule.request(c) == nil ? memory.stopped : nil
         r.agentState = displayState(c)
         r.pledgedBallot = c.pledgedBallot
-        r.promoted = memory.promoted
+        r.promoted = memory.promotion.report
         r.failedToken = memory.failedToken
         r.failure = memory.failure
-        r.settledGeneration = memory.settledGeneration
+        r.settledGeneration = memory.settlement.settledGeneration
         r.parametersVersion = parametersVersion(c)
-        r.directiveResults = memory.directiveResults
-        r.outages = memory.outages.isEmpty ? nil : memory.outages
-        r.runningDirective = memory.runningDirective
+        r.directiveResults = memory.directives.results
+        r.outages = memory.directives.outages.isEmpty ? nil : memory.directives.outages
+        r.runningDirective = memory.directives.running
         r.job = memory.progress
         r.job.recovered = c.facts?.recovered
         r.unfitToLead = c.unfitToLead ?? memory.delayed.objection(node: c.me, state: c.state)

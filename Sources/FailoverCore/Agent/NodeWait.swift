@@ -120,7 +120,7 @@ struct NodeWait {
     }
 
     private func replicaWait(primary: PrimaryRecord) -> String {
-        if primary.token < max(c.pledgedBallot, memory.wantedBallot) { return "the failover to which it has pledged" }
+        if primary.token < max(c.pledgedBallot, memory.pledge.wantedBallot) { return "the failover to which it has pledged" }
         if let server = c.server {
             guard server.isInRecovery else { return "its writable server to be fenced" }
             return streamWait(source: memory.applied?.upstream?.label ?? "\(primary.node)", missing: agent.missingWAL(primary, c))
