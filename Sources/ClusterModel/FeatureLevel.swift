@@ -25,6 +25,8 @@ package enum FeatureLevel {
     package static let postgresUpgrade: UInt32 = 4
     /// A promotion may skip the timeline numbers that the WAL archive already has.
     package static let archivedTimelines: UInt32 = 5
+    /// Why a failover was started and why a node was removed are fields of the state.
+    package static let recordedCauses: UInt32 = 5
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

@@ -177,12 +177,6 @@ extension ClusterState {
 
     package var servedLineage: Lineage? { lastServedTimeline.map { Lineage(of: $0.timeline, records: timelines) } }
 
-    /// DE3, DE4: this failover replaces a primary whose server or disk hangs. The record of the decision tells every leader.
-    func wasStartedForFault(_ operation: OperationRecord) -> Bool {
-        let start = decisions.last { $0.operationID == operation.id && $0.kind == "operation.started" }
-        return start?.rules.contains { $0 == "DE3" || $0 == "DE4" } == true
-    }
-
     /// SE5, AG18: data on this timeline can become the next primary's: it is in the lineage, or belongs to a promotion that was
     /// given up after the last primary that served. Nothing was acknowledged elsewhere since.
     package func mayContinueServed(_ timeline: TimelineID) -> Bool {

@@ -81,8 +81,7 @@ package enum SynchronousPolicy {
         if state.synchronous.mode != .off {
             guard state.dataNodes.count < 3 else { return state.synchronous.mode }
             // A node that rejoins is removed first (RA10). That is no decision to run with fewer nodes.
-            let isReplacingNode = state.decisions.last { $0.kind == "node.removed" }?.rules.contains("RA10") == true
-            return isReplacingNode ? state.synchronous.mode : .off
+            return state.isReplacingNode ? state.synchronous.mode : .off
         }
         return streaming.count >= 2 ? .quorum : .off
     }

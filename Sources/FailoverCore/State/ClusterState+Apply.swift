@@ -29,6 +29,7 @@ extension ClusterState {
             var next = self
             do throws(Rejection) {
                 try next.carryOut(entry, term: term, index: index)
+                next.recordCause(of: entry)
                 if let record = DecisionRecord(entry, before: self, after: next) {
                     next.decisions.chain(record, keeping: Caps.decisions)
                 }

@@ -61,6 +61,8 @@ package struct ClusterState: Sendable, Codable, Hashable {
     package var secrets: ClusterSecrets?
     /// The last major upgrade of PostgreSQL; nil after a restore.
     package var postgresUpgrade: PostgresUpgrade?
+    /// See `isReplacingNode`.
+    var lastRemovalWasRejoin: Bool?
 
     /// Limits, each named.
     package enum Caps {

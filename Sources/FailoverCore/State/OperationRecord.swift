@@ -66,6 +66,8 @@ package struct OperationRecord: Sendable, Codable, Hashable {
     package var lsn: LSN?
     /// Of `standbyDemote`.
     package var demotion: DemotionOrder?
+    /// See `ClusterState.wasStartedForFault`.
+    var replacesFaultyPrimary: Bool?
 
     package struct PhaseRecord: Sendable, Codable, Hashable {
         package var name: String
