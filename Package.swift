@@ -42,29 +42,90 @@ let package = Package(
         .package(url: "https://github.com/swiftlang/swift-subprocess.git", from: "1.0.0", traits: []),
     ],
     targets: [
-        // L6
+        // L8
         .executableTarget(
             name: "pgbastion",
-            dependencies: ["Bastion", "CommandLineInterface", "Runbooks", "Operations", "ClusterModel"],
+            dependencies: [
+                "Backups", "Bastion", "ClusterModel", "CommandLineInterface", "Diagnostics", "Host", "LocalNode", "LocalSandbox",
+                "Operations", "RunbookHost", "Runbooks",
+            ],
             swiftSettings: compact),
-        // L5
+        // L7
         .target(
             name: "Bastion",
             dependencies: [
-                "ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "Operations", "RaftIO", "PostgresControl",
-                "Guard", "ProxyServer", "VirtualIP", "BackupArchive", "ConfigFiles", "Telemetry", "HTTPAPI", "Runbooks",
-                "CLinux", "Secrecy", "Digests", "AccessRules",
-                .product(name: "Subprocess", package: "swift-subprocess"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                "CLinux", "ClusterModel", "ConfigFiles", "Guard", "HTTPAPI", "Host", "LocalNode", "NodeCore", "NodeDaemon",
+                "PostgresControl", "ProxyServer", "RaftIO", "Telemetry",
+            ],
+            swiftSettings: compact),
+        // L6
+        .target(
+            name: "NodeDaemon",
+            dependencies: [
+                "AccessRules", "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "Diagnostics", "Digests",
+                "FailoverCore", "Guard", "HTTPAPI", "Host", "LocalNode", "NodeCore", "Operations", "PatroniMigration", "PostgresControl",
+                "ProxyServer", "RaftCore", "RaftIO", "Recovery", "Secrecy", "Telemetry", "VirtualIP",
                 .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
+                nio("NIOCore"),
+                nio("NIOPosix"),
+            ],
+            swiftSettings: compact),
+        .target(
+            name: "RunbookHost",
+            dependencies: [
+                "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "Diagnostics", "Digests", "FailoverCore", "HTTPAPI",
+                "Host", "LocalNode", "LocalSandbox", "Operations", "PatroniMigration", "PostgresControl", "RaftCore", "RaftIO",
+                "Recovery", "Runbooks",
+            ],
+            swiftSettings: compact),
+        .target(
+            name: "Diagnostics",
+            dependencies: [
+                "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "HTTPAPI", "Host", "LocalNode", "Operations",
+                "PatroniMigration", "PostgresControl", "Runbooks",
+            ],
+            swiftSettings: compact),
+        .target(
+            name: "LocalSandbox",
+            dependencies: [
+                "Backups", "CLibPQ", "CLinux", "ClusterModel", "FailoverCore", "Guard", "HTTPAPI", "Host", "LocalNode", "Operations",
+                "PostgresControl",
+            ],
+            swiftSettings: compact),
+        .target(
+            name: "PatroniMigration",
+            dependencies: [
+                "BackupArchive", "CLinux", "ClusterModel", "ConfigFiles", "FailoverCore", "HTTPAPI", "Host", "LocalNode", "NodeCore",
+                "Operations", "PostgresControl", "RaftIO",
+            ],
+            swiftSettings: compact),
+        .target(
+            name: "Recovery",
+            dependencies: [
+                "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "FailoverCore", "HTTPAPI", "Host", "LocalNode",
+                "NodeCore", "Operations", "PostgresControl", "RaftCore", "RaftIO", "Telemetry",
+            ],
+            swiftSettings: compact),
+        .target(
+            name: "Backups",
+            dependencies: [
+                "AccessRules", "BackupArchive", "CLinux", "ClusterModel", "ConfigFiles", "Digests", "FailoverCore", "HTTPAPI", "Host",
+                "LocalNode", "NodeCore", "Operations", "PostgresControl", "RaftCore", "RaftIO", "Secrecy", "Telemetry",
+            ],
+            swiftSettings: compact),
+        // L5
+        .target(
+            name: "LocalNode",
+            dependencies: [
+                "BackupArchive", "CLinux", "ClusterModel", "ConfigFiles", "Digests", "FailoverCore", "Guard", "HTTPAPI", "Host",
+                "NodeCore", "Operations", "PostgresControl", "ProxyServer", "RaftCore", "RaftIO", "Secrecy", "Telemetry",
             ],
             swiftSettings: compact),
         // L4
         .target(
             name: "HTTPAPI",
             dependencies: [
-                "ClusterModel", "Operations", "Secrecy", "Digests", "CEmbedded",
+                "Host", "ClusterModel", "Operations", "Secrecy", "Digests", "CEmbedded",
                 .product(name: "HummingbirdCore", package: "hummingbird"),
                 .product(name: "HTTPTypes", package: "swift-http-types"),
                 .product(name: "Logging", package: "swift-log"),
@@ -75,7 +136,7 @@ let package = Package(
         .target(
             name: "CommandLineInterface",
             dependencies: [
-                "ClusterModel", "Operations", "Runbooks", "Digests",
+                "Host", "ClusterModel", "Operations", "Runbooks", "Digests",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: compact),
@@ -83,28 +144,25 @@ let package = Package(
         .target(
             name: "RaftIO",
             dependencies: [
-                "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux",
+                "Host", "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux",
                 nio("NIOCore"), nio("NIOPosix"), nio("NIOFoundationEssentialsCompat"),
             ],
             swiftSettings: strict),
         .target(
             name: "PostgresControl",
-            dependencies: [
-                "ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux",
-                .product(name: "Subprocess", package: "swift-subprocess"),
-            ],
+            dependencies: ["Host", "ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux"],
             swiftSettings: compact),
-        .target(name: "Guard", dependencies: ["ClusterModel", "FailoverCore", "CLinux"], swiftSettings: strict),
+        .target(name: "Guard", dependencies: ["Host", "ClusterModel", "FailoverCore", "CLinux"], swiftSettings: strict),
         .target(
             name: "ProxyServer",
-            dependencies: ["ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", nio("NIOCore")],
+            dependencies: ["Host", "ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", nio("NIOCore")],
             swiftSettings: strict),
         .target(name: "VirtualIP", dependencies: ["ClusterModel", "CLinux"], swiftSettings: strict),
-        .target(name: "ConfigFiles", dependencies: ["ClusterModel", "AccessRules", "CLibYAML"], swiftSettings: compact),
+        .target(name: "ConfigFiles", dependencies: ["Host", "ClusterModel", "AccessRules", "CLibYAML"], swiftSettings: compact),
         .target(
             name: "Telemetry",
             dependencies: [
-                "ClusterModel", "CEmbedded",
+                "Host", "ClusterModel", "CEmbedded",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "Metrics", package: "swift-metrics"),
                 .product(name: "CoreMetrics", package: "swift-metrics"),
@@ -112,9 +170,16 @@ let package = Package(
             swiftSettings: compact),
         .target(
             name: "BackupArchive",
-            dependencies: ["ClusterModel", "Digests", "CLibArchive", "CLinux"],
+            dependencies: ["Host", "ClusterModel", "Digests", "CLibArchive", "CLinux"],
             swiftSettings: pure),
         // L2
+        .target(
+            name: "Host",
+            dependencies: [
+                "CLinux", "ClusterModel",
+                .product(name: "Subprocess", package: "swift-subprocess"),
+            ],
+            swiftSettings: strict),
         .target(name: "Operations", dependencies: ["ClusterModel", "AccessRules", "CEmbedded"], swiftSettings: compact),
         .target(name: "Runbooks", dependencies: ["ClusterModel", "Operations", "Digests"], swiftSettings: compact),
         .target(
@@ -138,8 +203,10 @@ let package = Package(
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CLibYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
         // Test products: seams for checkers from outside, over the shipped core and store.
-        .executableTarget(name: "RaftStep", dependencies: ["RaftCore", "RaftIO", "ClusterModel"], swiftSettings: strict),
-        .executableTarget(name: "LinKV", dependencies: ["RaftCore", "RaftIO", "ClusterModel"], swiftSettings: strict),
+        .executableTarget(
+            name: "RaftStep", dependencies: ["RaftCore", "RaftIO", "ClusterModel"], path: "Tests/Support/RaftStep", swiftSettings: strict),
+        .executableTarget(
+            name: "LinKV", dependencies: ["RaftCore", "RaftIO", "ClusterModel"], path: "Tests/Support/LinKV", swiftSettings: strict),
         // Test support
         .target(
             name: "SimulationKit", dependencies: ["ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "DataCore"],
@@ -155,6 +222,7 @@ let package = Package(
         .target(
             name: "OperationsKit", dependencies: ["Operations", "ClusterModel"], path: "Tests/Support/OperationsKit", swiftSettings: strict),
         // Tests
+        .testTarget(name: "HostTests", dependencies: ["Host", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(name: "ClusterModelTests", dependencies: ["ClusterModel"], swiftSettings: quick),
         .testTarget(
             name: "RaftCoreTests", dependencies: ["RaftCore", "Stories"],
@@ -168,7 +236,7 @@ let package = Package(
             name: "AccessRulesTests", dependencies: ["AccessRules", "AccessRulesKit", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(name: "DataCoreTests", dependencies: ["DataCore", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(
-            name: "RaftIOTests", dependencies: ["RaftIO", "RaftCore", "ClusterModel", "CLinux", "LinKV", "Waiting"],
+            name: "RaftIOTests", dependencies: ["Host", "RaftIO", "RaftCore", "ClusterModel", "CLinux", "LinKV", "Waiting"],
             swiftSettings: quick),
         .testTarget(
             name: "SecrecyTests",
@@ -179,10 +247,13 @@ let package = Package(
         .testTarget(name: "RaftStepTests", dependencies: ["RaftStep", "RaftCore", "ClusterModel"], swiftSettings: quick),
         .testTarget(
             name: "PostgresControlTests",
-            dependencies: ["PostgresControl", "PostgresTestKit", "ClusterModel", "Secrecy", "Waiting", "AccessRules", "AccessRulesKit"],
+            dependencies: [
+                "Host", "LocalSandbox", "PostgresControl", "PostgresTestKit", "ClusterModel", "Secrecy", "Waiting", "AccessRules",
+                "AccessRulesKit",
+            ],
             swiftSettings: quick),
         .testTarget(
-            name: "GuardTests", dependencies: ["Guard", "ClusterModel", "FailoverCore", "PostgresTestKit", "RaftCore", "Waiting"],
+            name: "GuardTests", dependencies: ["Host", "Guard", "ClusterModel", "FailoverCore", "PostgresTestKit", "RaftCore", "Waiting"],
             swiftSettings: quick),
         .testTarget(
             name: "ProxyServerTests",
@@ -194,7 +265,7 @@ let package = Package(
             name: "VirtualIPTests", dependencies: ["VirtualIP", "ClusterModel", "CLinux", "PostgresTestKit"],
             swiftSettings: quick),
         .testTarget(
-            name: "BackupArchiveTests", dependencies: ["BackupArchive", "ClusterModel", "Digests", "CLibArchive", "CLinux"],
+            name: "BackupArchiveTests", dependencies: ["Host", "BackupArchive", "ClusterModel", "Digests", "CLibArchive", "CLinux"],
             swiftSettings: quick),
         .testTarget(name: "ConfigFilesTests", dependencies: ["ConfigFiles", "ClusterModel", "RaftCore"], swiftSettings: quick),
         .testTarget(
@@ -207,7 +278,8 @@ let package = Package(
         .testTarget(
             name: "BastionTests",
             dependencies: [
-                "Bastion", "FailoverCore", "ClusterModel", "BackupArchive", "Guard", "NodeCore", "Operations", "RaftCore", "RaftIO",
+                "Backups", "Diagnostics", "Host", "LocalNode", "LocalSandbox", "NodeDaemon", "PatroniMigration", "Recovery", "RunbookHost",
+                "FailoverCore", "ClusterModel", "BackupArchive", "Guard", "NodeCore", "Operations", "RaftCore", "RaftIO",
                 "Secrecy", "ProxyServer", "AccessRules",
             ],
             swiftSettings: quick),
@@ -233,7 +305,8 @@ let package = Package(
         .testTarget(
             name: "ScenarioTests",
             dependencies: [
-                "Bastion", "BackupArchive", "CLibPQ", "ClusterModel", "FailoverCore", "HTTPAPI", "NodeCore", "PostgresControl",
+                "Backups", "Diagnostics", "Host", "LocalNode", "LocalSandbox", "NodeDaemon", "Recovery", "BackupArchive", "CLibPQ",
+                "ClusterModel", "FailoverCore", "HTTPAPI", "NodeCore", "PostgresControl",
                 "Guard", "PostgresTestKit", "RaftIO", "RaftCore", "Waiting",
             ],
             swiftSettings: quick),

@@ -1,42 +1,32 @@
 import ClusterModel
 import Digests
 import Glibc
+import Host
 
 /// An archive file, opened once: every pass reads through the same descriptor, so nobody can swap the file in between.
 package final class ArchiveFile: Sendable {
     package let path: String
     package let size: Int64
-    private let descriptor: Int32
+    private let file: OpenFile
 
     /// - Throws: `.notFound`; `.invalidData` for a link or anything else that is not a regular file; `.io`.
     package init(path: String) throws(BastionError) {
         // O_NONBLOCK: a FIFO in the place of a file must not hang the reader.
-        let descriptor = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else {
+        guard let file = OpenFile(path, flags: O_RDONLY | O_NOFOLLOW | O_NONBLOCK) else {
             if errno == ENOENT { throw BastionError(.notFound, "there is no backup file \"\(path)\"") }
             if errno == ELOOP { throw ArchiveFile.notRegular(path) }
-            throw RepositoryFile.failure("open", path)
+            throw DurableFiles.failure("could not open", path)
         }
-        var status = stat()
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            close(descriptor)
-            throw ArchiveFile.notRegular(path)
-        }
-        self.descriptor = descriptor
+        guard let status = file.status, status.kind == .file else { throw ArchiveFile.notRegular(path) }
+        self.file = file
         self.path = path
-        size = Int64(status.st_size)
+        size = Int64(status.size)
     }
-
-    deinit { close(descriptor) }
 
     /// Fills as much of `buffer` as there is from `offset` on; 0 at the end.
     func read(_ buffer: UnsafeMutableRawBufferPointer, at offset: Int64) throws(BastionError) -> Int {
-        while true {
-            let count = pread(descriptor, buffer.baseAddress, buffer.count, off_t(offset))
-            if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw RepositoryFile.failure("read", path) }
-            return count
-        }
+        guard let count = file.read(into: buffer, at: Int(offset)) else { throw DurableFiles.failure("could not read", path) }
+        return count
     }
 
     /// The hash of the file as it is now, in 64 hexadecimal digits.

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 extension BackupRepository {
     /// What `create` made.
@@ -36,7 +37,7 @@ extension BackupRepository {
             passed(.verified)
             try publish(partial, name, report.sha256)
         } catch {
-            unlink(partial)
+            FileEntry(partial).delete()
             throw error
         }
         notes += report.findings
@@ -50,13 +51,13 @@ extension BackupRepository {
         let notes = try preflight(now)
         let name = summary.manifest.archiveName + ArchiveName.encryptedSuffix
         let partial = try writePartial(name) { (sink) throws(BastionError) in try file.readAll(sink) }
-        defer { unlink(partial) }
+        defer { FileEntry(partial).delete() }
         guard try ArchiveFile(path: partial).sha256() == summary.sha256 else {
             throw BastionError(.integrity, "the backup read back from \"\(directory)\" differs from what was written")
         }
         // Before the archive, which cannot be listed without it.
-        if access(path(name), F_OK) != 0 {
-            try RepositoryFile.replace(name + ArchiveName.summarySuffix, in: directory, with: try CanonicalJSON.encode(summary))
+        if !Files.isReachable(path(name)) {
+            try DurableFiles.replace(try CanonicalJSON.encode(summary), at: path(name + ArchiveName.summarySuffix))
         }
         try publish(partial, name, summary.sha256)
         return finish(Created(name: name, sha256: summary.sha256, manifest: summary.manifest, notes: notes, incomplete: nil))
@@ -65,9 +66,9 @@ extension BackupRepository {
     private func writePartial(_ name: String, _ write: (@escaping ArchiveSink) throws(BastionError) -> Void) throws(BastionError) -> String
     {
         let partial = path(".\(name).partial-\(getpid())")
-        try RepositoryFile.remove(partial)
-        try RepositoryFile.create(partial) { (descriptor) throws(BastionError) in
-            try write { (piece) throws(BastionError) in try RepositoryFile.write(descriptor, piece, partial) }
+        try DurableFiles.remove(partial, flushes: false)
+        try DurableFiles.create(partial) { (file) throws(BastionError) in
+            try write { (piece) throws(BastionError) in try DurableFiles.append(piece, to: file, path: partial) }
         }
         passed(.partialWritten)
         return partial
@@ -78,7 +79,7 @@ extension BackupRepository {
         let (name, manifest) = (created.name, created.manifest)
         do throws(BastionError) {
             // This is behind the point of no return: the archive has its name, and without a sidecar it is listed as unsealed.
-            try RepositoryFile.sync(directory)
+            try DurableFiles.flushDirectory(directory)
             passed(.directorySynced)
             try seal(name, created.sha256)
             passed(.sealed)
@@ -93,19 +94,17 @@ extension BackupRepository {
 
     /// Removes partials older than a day and deals with archives that a crash left without a sidecar.
     private func preflight(_ now: ArchiveTime) throws(BastionError) -> [String] {
-        var status = stat()
-        guard lstat(directory, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
-            throw RepositoryFile.failure("use directory", directory)
+        guard let status = FileStatus(ofEntry: directory), status.kind == .directory else {
+            throw DurableFiles.failure("could not use directory", directory)
         }
-        guard status.st_mode & 0o022 == 0 else { throw unfit("it is writable by its group or by others") }
-        guard status.st_uid == geteuid() || geteuid() == 0 else { throw unfit("it belongs to another user") }
-        var root = stat()
-        if requireMount, stat("/", &root) == 0, root.st_dev == status.st_dev {
+        guard status.permissions & 0o022 == 0 else { throw unfit("it is writable by its group or by others") }
+        guard status.owner.user == geteuid() || geteuid() == 0 else { throw unfit("it belongs to another user") }
+        if requireMount, FileStatus(of: "/")?.device == status.device {
             throw unfit("it is on the file system of /, and backup.require_mount is set")
         }
-        for name in try RepositoryFile.names(in: directory) where name.wholeMatch(of: /\..+\.partial-\d+(?:-\d+)?/) != nil {
-            guard lstat(path(name), &status) == 0, Int64(status.st_mtim.tv_sec) < now.seconds - 86_400 else { continue }
-            try RepositoryFile.remove(path(name))
+        for name in try names() where name.wholeMatch(of: /\..+\.partial-\d+(?:-\d+)?/) != nil {
+            guard let partial = FileStatus(ofEntry: path(name)), Int64(partial.modified.tv_sec) < now.seconds - 86_400 else { continue }
+            try DurableFiles.remove(path(name), flushes: false)
         }
         let entries = try list()
         for entry in entries where entry.status == .unsealed {
@@ -124,9 +123,7 @@ extension BackupRepository {
     }
 
     private func requireSpace(_ entries: [Entry]) throws(BastionError) {
-        var space = statvfs()
-        guard statvfs(directory, &space) == 0 else { throw RepositoryFile.failure("examine", directory) }
-        let free = UInt64(space.f_bavail) * UInt64(space.f_frsize)
+        guard let free = DiskSpace.freeBytes(at: directory) else { throw DurableFiles.failure("could not examine", directory) }
         let needed = max(16 << 20, 2 * UInt64(entries.map(\.size).max() ?? 0))
         guard free >= needed else { throw unfit("\(free) bytes are free, \(needed) are needed") }
     }
@@ -139,7 +136,7 @@ extension BackupRepository {
         var report = try verifier.verify(file, sealed: nil, level: .full)
         if let failure = report.failure {
             if let manifest = try disagreement(file) {
-                _ = try RepositoryFile.move(partial, to: path(name + ".quarantine"))
+                _ = try DurableFiles.moveWithoutReplacing(partial, to: path(name + ".quarantine"))
                 throw BastionError(
                     .integrity, "nodes have different states at the same log index",
                     detail: "other than the backup: \(manifest.state.disagree.joined(separator: ", "))",
@@ -166,34 +163,34 @@ extension BackupRepository {
 
     /// Gives the verified archive its name.
     private func publish(_ partial: String, _ name: String, _ hash: String?) throws(BastionError) {
-        if try !RepositoryFile.move(partial, to: path(name)) {
+        if try !DurableFiles.moveWithoutReplacing(partial, to: path(name)) {
             guard try ArchiveFile(path: path(name)).sha256() == hash else {
                 throw BastionError(.integrity, "there is another backup named \"\(name)\"")
             }
-            try RepositoryFile.remove(partial)
+            try DurableFiles.remove(partial, flushes: false)
         }
         passed(.renamed)
     }
 
     /// Writes the sidecar.
     package func seal(_ name: String, _ hash: String) throws(BastionError) {
-        try RepositoryFile.replace(name + ".sha256", in: directory, with: Array("\(hash)  \(name)\n".utf8))
+        try DurableFiles.replace(Array("\(hash)  \(name)\n".utf8), at: path(name + ".sha256"))
     }
 
     /// Points `latest.tar.gz` to the newest good archive of the cluster; leaves it when there is none.
     package func link(clusterName: String) throws(BastionError) {
         guard let newest = newest(of: clusterName, in: try list()) else { return }
         let temporary = path(".latest.partial-\(getpid())")
-        try RepositoryFile.remove(temporary)
-        guard symlink(newest.name, temporary) == 0 else { throw RepositoryFile.failure("create", temporary) }
+        try DurableFiles.remove(temporary, flushes: false)
+        guard FileEntry(temporary).makeSymbolicLink(to: newest.name) else { throw DurableFiles.failure("could not create", temporary) }
         let (plain, encrypted) = (BackupRepository.latestName, BackupRepository.latestName + ArchiveName.encryptedSuffix)
         let isEncrypted = ArchiveName.isEncrypted(newest.name)
-        try RepositoryFile.rename(temporary, over: path(isEncrypted ? encrypted : plain))
+        defer { FileEntry(temporary).delete() }
+        try DurableFiles.move(temporary, to: path(isEncrypted ? encrypted : plain), flushes: false)
         // The other link would point to an outdated archive. A regular file of that name is the operator's.
-        var status = stat()
         let other = path(isEncrypted ? plain : encrypted)
-        if lstat(other, &status) == 0, status.st_mode & S_IFMT == S_IFLNK { try RepositoryFile.remove(other) }
-        try RepositoryFile.sync(directory)
+        if FileStatus(ofEntry: other)?.kind == .link { try DurableFiles.remove(other, flushes: false) }
+        try DurableFiles.flushDirectory(directory)
     }
 
     private func unfit(_ reason: String) -> BastionError {

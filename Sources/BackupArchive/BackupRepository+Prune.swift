@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 extension BackupRepository {
     /// What `prune` decided and did.
@@ -47,22 +48,22 @@ extension BackupRepository {
 
     /// Without its archive a sidecar is nothing; the other way round the archive would be listed as unsealed.
     private func delete(_ name: String) throws(BastionError) {
-        try RepositoryFile.remove(path(name))
+        try DurableFiles.remove(path(name), flushes: false)
         passed(.archiveRemoved)
-        try RepositoryFile.remove(path(name + ".sha256"))
-        try RepositoryFile.remove(path(name + ArchiveName.summarySuffix))
+        try DurableFiles.remove(path(name + ".sha256"), flushes: false)
+        try DurableFiles.remove(path(name + ArchiveName.summarySuffix), flushes: false)
         passed(.sidecarRemoved)
-        try RepositoryFile.sync(directory)
+        try DurableFiles.flushDirectory(directory)
         passed(.removalSynced)
     }
 
     /// The archive keeps its content for whoever looks into it, and is never listed as good again.
     package func quarantine(_ name: String) throws(BastionError) {
-        guard try RepositoryFile.move(path(name), to: path(name + ".quarantine")) else {
+        guard try DurableFiles.moveWithoutReplacing(path(name), to: path(name + ".quarantine")) else {
             throw BastionError(.io, "could not move \"\(name)\" aside", detail: "there is a quarantined backup of that name")
         }
-        try RepositoryFile.remove(path(name + ".sha256"))
-        try RepositoryFile.sync(directory)
+        try DurableFiles.remove(path(name + ".sha256"), flushes: false)
+        try DurableFiles.flushDirectory(directory)
     }
 
     package struct Pin: Encodable, Sendable {
@@ -76,13 +77,13 @@ extension BackupRepository {
     package func keep(_ name: String, by: String, note: String, holding lock: borrowing Lock, now: ArchiveTime) throws(BastionError) {
         _ = try ArchiveFile(path: path(name))
         let pin = try CanonicalJSON.encode(Pin(at: now, by: by, note: note))
-        try RepositoryFile.replace(name + ".keep", in: directory, with: pin)
+        try DurableFiles.replace(pin, at: path(name + ".keep"))
     }
 
     /// `backup unkeep`; an archive that is not pinned is left as it is.
     package func unkeep(_ name: String, holding lock: borrowing Lock) throws(BastionError) {
         _ = try ArchiveFile(path: path(name))
-        try RepositoryFile.remove(path(name + ".keep"))
-        try RepositoryFile.sync(directory)
+        try DurableFiles.remove(path(name + ".keep"), flushes: false)
+        try DurableFiles.flushDirectory(directory)
     }
 }

@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import Digests
 import Glibc
+import Host
 
 /// The directory `backup.dir`: a flat folder of archives, each with its sidecar.
 ///
@@ -51,60 +52,53 @@ package struct BackupRepository: Sendable {
     func path(_ name: String) -> String { "\(directory)/\(name)" }
 
     /// R17. The kernel frees the lock when the process ends.
-    package final class Lock: Sendable {
-        let descriptor: Int32
-        fileprivate init(_ descriptor: Int32) { self.descriptor = descriptor }
-
-        deinit {
-            // Said, and not left to `close`: a process that is just being started has a copy of the descriptor until it executes its
-            // program, and the lock would live as long as the copy.
-            flock(descriptor, LOCK_UN)
-            close(descriptor)
-        }
-    }
+    package typealias Lock = FileLock
 
     /// Does not wait: whoever wants to wait tries again.
     /// - Throws: `.locked` when another process has it.
     package func lock() throws(BastionError) -> Lock {
         try createDirectory()
-        let descriptor = pgb_flock_exclusive(path(".lock"))
-        guard descriptor >= 0 else {
+        guard let lock = FileLock(path: path(".lock")) else {
             guard errno == EWOULDBLOCK else { throw notLocked() }
             throw BastionError(.locked, "backup directory \"\(directory)\" is used by another backup or prune")
         }
-        pgb_give_to_owner(path(".lock"), descriptor)
+        if geteuid() == 0, let owner = FileOwner(of: directory), owner.user != 0 { lock.file.setOwner(owner) }
         passed(.locked)
-        return Lock(descriptor)
+        return lock
     }
 
     private func notLocked() -> BastionError {
         let isForeign = errno == EACCES
-        var error = RepositoryFile.failure("lock", path(".lock"))
+        var error = DurableFiles.failure("could not lock", path(".lock"))
         if isForeign { error.hint = "as root: chown --reference=\(directory) \(path(".lock"))" }
         return error
     }
 
     /// Parents are made as well; only the directory itself is private.
     private func createDirectory() throws(BastionError) {
-        if mkdir(directory, 0o700) != 0 {
+        if !FileEntry(directory).makeDirectory(mode: 0o700) {
             if errno == EEXIST { return }
             guard errno == ENOENT else { throw notCreated(directory) }
             var parent = directory.hasPrefix("/") ? "" : "."
             for part in directory.split(separator: "/").dropLast() {
                 parent += "/" + part
-                guard mkdir(parent, 0o755) == 0 || errno == EEXIST else { throw notCreated(parent) }
+                guard FileEntry(parent).makeDirectory(mode: 0o755) || errno == EEXIST else { throw notCreated(parent) }
             }
-            guard mkdir(directory, 0o700) == 0 || errno == EEXIST else { throw notCreated(directory) }
+            guard FileEntry(directory).makeDirectory(mode: 0o700) || errno == EEXIST else { throw notCreated(directory) }
         }
-        var owner = stat()
-        guard geteuid() == 0, let path = newDirectoryOwner, stat(path, &owner) == 0 else { return }
-        guard chown(directory, owner.st_uid, owner.st_gid) == 0 else { throw RepositoryFile.failure("give away", directory) }
+        guard geteuid() == 0, let owner = newDirectoryOwner.flatMap({ FileOwner(of: $0) }) else { return }
+        guard FileEntry(directory).setOwner(owner) else { throw DurableFiles.failure("could not give away", directory) }
     }
 
     private func notCreated(_ path: String) -> BastionError {
-        var error = RepositoryFile.failure("create directory", path)
+        var error = DurableFiles.failure("could not create directory", path)
         error.hint = "create it for the service user, or choose another with backup.dir or --dir"
         return error
+    }
+
+    func names() throws(BastionError) -> [String] {
+        guard let names = try Files.list(directory) else { throw BastionError(.notFound, "there is no backup directory \"\(directory)\"") }
+        return names
     }
 
     // MARK: reading
@@ -112,7 +106,7 @@ package struct BackupRepository: Sendable {
     /// Every archive in the directory, by name. Files that are no archives of ours are left out (R2).
     package func list() throws(BastionError) -> [Entry] {
         var entries: [Entry] = []
-        for name in try RepositoryFile.names(in: directory) where ArchiveName.isListed(name) {
+        for name in try names() where ArchiveName.isListed(name) {
             if let entry = try entry(name) { entries.append(entry) }
         }
         return entries
@@ -129,7 +123,7 @@ package struct BackupRepository: Sendable {
             return nil
         }
         var entry = Entry(
-            name: name, status: .good, size: file.size, sha256: nil, manifest: nil, isPinned: access(path(name + ".keep"), F_OK) == 0)
+            name: name, status: .good, size: file.size, sha256: nil, manifest: nil, isPinned: Files.isReachable(path(name + ".keep")))
         do throws(BastionError) {
             entry.manifest = ArchiveName.isEncrypted(name) ? try summary(of: name).manifest : try ArchiveReader.manifest(file)
         } catch {

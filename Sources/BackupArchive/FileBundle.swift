@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Files in one archive that is no backup: the same writer, without the closed set of paths.
 package struct FileBundle {
@@ -35,21 +36,21 @@ package struct FileBundle {
         let slash = path.lastIndex(of: "/")
         let directory = slash.map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
         let name = slash.map { String(path[path.index(after: $0)...]) } ?? path
-        guard access(path, F_OK) != 0 else { throw FileBundle.taken(path) }
+        guard !Files.isReachable(path) else { throw FileBundle.taken(path) }
         let partial = "\(directory)/.\(name).partial-\(getpid())"
         let size = Count()
-        try RepositoryFile.create(partial) { (descriptor) throws(BastionError) in
+        try DurableFiles.create(partial) { (file) throws(BastionError) in
             let files = members.map { ("\(folder)/\($0.path)", MemberBody.bytes($0.bytes)) }
             try ArchiveWriter.write(files, time: createdAt) { (piece) throws(BastionError) in
                 size.bytes += Int64(piece.count)
-                try RepositoryFile.write(descriptor, piece, partial)
+                try DurableFiles.append(piece, to: file, path: partial)
             }
         }
         do throws(BastionError) {
-            guard try RepositoryFile.move(partial, to: path) else { throw FileBundle.taken(path) }
-            try RepositoryFile.sync(directory)
+            guard try DurableFiles.moveWithoutReplacing(partial, to: path) else { throw FileBundle.taken(path) }
+            try DurableFiles.flushDirectory(directory)
         } catch {
-            unlink(partial)
+            FileEntry(partial).delete()
             throw error
         }
         return size.bytes

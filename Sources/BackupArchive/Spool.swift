@@ -1,6 +1,7 @@
 import ClusterModel
 import Digests
 import Glibc
+import Host
 
 /// Bytes that are written once and then read as often as needed: in memory while they are few, behind that in a file that
 /// has no name.
@@ -14,7 +15,7 @@ package final class Spool: @unchecked Sendable {
     private let folder: String
     private let limit: Int
     private var memory: [UInt8] = []
-    private var descriptor: Int32 = -1
+    private var file: OpenFile?
     private var hash = SHA256()
     private var finished: String?
     package private(set) var size: Int64 = 0
@@ -24,8 +25,6 @@ package final class Spool: @unchecked Sendable {
         self.folder = folder
         limit = memoryLimit
     }
-
-    deinit { if descriptor >= 0 { close(descriptor) } }
 
     /// 64 hexadecimal digits; whatever is appended later is a defect.
     package var sha256: String {
@@ -39,17 +38,13 @@ package final class Spool: @unchecked Sendable {
         precondition(finished == nil, "a spool that was read is appended to")
         hash.update(piece)
         size += Int64(piece.count)
-        if descriptor < 0, memory.count + piece.count <= limit { return memory.append(contentsOf: piece) }
-        if descriptor < 0 {
-            try makeFile()
-            var outcome = Result<Void, BastionError>.success(())
-            memory.withUnsafeBytes { held in
-                outcome = Result { () throws(BastionError) in try RepositoryFile.write(descriptor, held, folder) }
-            }
-            try outcome.get()
-            memory = []
+        if file == nil, memory.count + piece.count <= limit { return memory.append(contentsOf: piece) }
+        guard let file = file ?? OpenFile(unnamedIn: folder) else {
+            throw DurableFiles.failure("could not make a temporary file in", folder)
         }
-        try RepositoryFile.write(descriptor, piece, folder)
+        self.file = file
+        guard file.write(memory), file.write(piece) else { throw DurableFiles.failure("could not write", folder) }
+        memory = []
     }
 
     package func append(_ bytes: [UInt8]) throws(BastionError) {
@@ -62,11 +57,11 @@ package final class Spool: @unchecked Sendable {
     package func bytes(at offset: Int64, count: Int = Spool.pieceBytes) throws(BastionError) -> [UInt8] {
         let wanted = Int(min(Int64(count), size - offset))
         guard wanted > 0 else { return [] }
-        guard descriptor >= 0 else { return Array(memory[Int(offset)..<Int(offset) + wanted]) }
-        var piece = [UInt8](repeating: 0, count: wanted)
-        let read = piece.withUnsafeMutableBytes { pread(descriptor, $0.baseAddress, $0.count, off_t(offset)) }
-        guard read > 0 else { throw RepositoryFile.failure("read a temporary file in", folder) }
-        return read == wanted ? piece : Array(piece[..<read])
+        guard let file else { return Array(memory[Int(offset)..<Int(offset) + wanted]) }
+        guard let piece = file.read(count: wanted, at: Int(offset)), !piece.isEmpty else {
+            throw DurableFiles.failure("could not read a temporary file in", folder)
+        }
+        return piece
     }
 
     /// Hands everything to `body`, piece by piece.
@@ -77,14 +72,6 @@ package final class Spool: @unchecked Sendable {
             try body(piece)
             offset += Int64(piece.count)
         }
-    }
-
-    private func makeFile() throws(BastionError) {
-        var template = Array("\(folder)/.pgbastion-spool-XXXXXX".utf8CString)
-        descriptor = template.withUnsafeMutableBufferPointer { $0.baseAddress.map { mkstemp($0) } ?? -1 }
-        guard descriptor >= 0 else { throw RepositoryFile.failure("make a temporary file in", folder) }
-        unlink(template)
-        _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     }
 }
 

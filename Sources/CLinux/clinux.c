@@ -211,13 +211,6 @@ ssize_t pgb_receive_packet(int fd, void *bytes, size_t capacity) {
     return size;
 }
 
-int pgb_flock_exclusive(const char *path) {
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0) return -1;
-    if (flock(fd, LOCK_EX | LOCK_NB) != 0) return close_keeping_errno(fd);
-    return fd;
-}
-
 int pgb_rename_noreplace(const char *from, const char *to) {
     return (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, 1u /* RENAME_NOREPLACE */);
 }

@@ -47,7 +47,8 @@ static int parent_of(const char *path, char parent[PATH_MAX]) {
     return 0;
 }
 
-void pgb_give_to_owner(const char *path, int fd) {
+// What root writes belongs to the owner of its directory, so that the service user can read and remove it.
+static void give_to_owner(const char *path, int fd) {
     char parent[PATH_MAX];
     struct stat status;
     if (geteuid() != 0 || parent_of(path, parent) != 0 || stat(parent, &status) != 0 || status.st_uid == 0) return;
@@ -58,7 +59,7 @@ void pgb_give_to_owner(const char *path, int fd) {
 int pgb_create_file(const char *path, mode_t mode) {
     int fd = open_again(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, mode);
     if (fd < 0) return -1;
-    pgb_give_to_owner(path, fd);
+    give_to_owner(path, fd);
     if (fchmod(fd, mode) == 0) return fd;
     int saved = errno;
     close(fd);
@@ -78,7 +79,7 @@ int pgb_write_all(int fd, const void *bytes, size_t count) {
     return 0;
 }
 
-int pgb_close_durably(int fd) {
+static int close_durably(int fd) {
     int result = flush(fd), saved = errno;
     // A network file system may tell of a failed write only now.
     if (close(fd) != 0 && errno != EINTR && result == 0) return -1;
@@ -88,7 +89,7 @@ int pgb_close_durably(int fd) {
 
 int pgb_fsync_path(const char *path) {
     int fd = open_again(path, O_RDONLY, 0);
-    return fd < 0 ? -1 : pgb_close_durably(fd);
+    return fd < 0 ? -1 : close_durably(fd);
 }
 
 int pgb_sync_disk(const char *path) {
@@ -104,13 +105,11 @@ static int write_new(const char *path, const void *bytes, size_t count, mode_t m
     int fd = pgb_create_file(path, mode);
     if (fd < 0) return -1;
     int result = pgb_write_all(fd, bytes, count), saved = errno;
-    if (result == 0 && lasts) return pgb_close_durably(fd) == 0 ? 0 : give_up(path);
+    if (result == 0 && lasts) return close_durably(fd) == 0 ? 0 : give_up(path);
     close(fd);
     errno = saved;
     return result == 0 ? 0 : give_up(path);
 }
-
-int pgb_write_new(const char *path, const void *bytes, size_t count, mode_t mode) { return write_new(path, bytes, count, mode, 1); }
 
 static int replace(const char *path, const void *bytes, size_t count, mode_t mode, int lasts) {
     // Two writers of one file do not disturb each other: the last rename wins.

@@ -34,8 +34,6 @@ int pgb_pidfd_open(pid_t pid) { return (int)syscall(SYS_pidfd_open, pid, 0); }
 int pgb_pidfd_signal(int pidfd, int number) {
     return (int)syscall(SYS_pidfd_send_signal, pidfd, number, NULL, 0);
 }
-int pgb_kill(pid_t pid, int number) { return kill(pid, number); }
-
 pid_t pgb_wait(pid_t pid, int *status) {
     pid_t result;
     do result = waitpid(pid, status, WNOHANG);

@@ -15,20 +15,18 @@ package struct ProcessSample: Sendable, Hashable {
 
     /// nil if the process has ended.
     ///
-    /// - Parameter read: Returns the contents of a file, or an empty string.
-    package init?(pid: Int32, read: (String) -> String) {
-        // The counters of the task exclude children, such as `restore_command`.
-        let directory: String = "/proc/\(pid)/task/\(pid)/"
-        let stat: String = read(directory + "stat")
+    /// - Parameter read: Returns the contents of a file of the process by its name, or an empty string.
+    package init?(read: (String) -> String) {
+        let stat: String = read("stat")
         guard let nameEnd: String.Index = stat.lastIndex(of: ")") else { return nil }
         let fields: [Substring] = stat[nameEnd...].dropFirst().split(separator: " ")
         guard fields.count > 30, let state: Character = fields[0].first, let ignored: UInt64 = UInt64(fields[30]) else { return nil }
         self.state = state
         ignoresTermination = ignored & (1 << 14) != 0
-        schedule = read(directory + "schedstat")
-        let channel: String = read(directory + "wchan")
+        schedule = read("schedstat")
+        let channel: String = read("wchan")
         waitsOnLatch = channel.hasPrefix("ep_poll") || channel.hasPrefix("do_epoll")
-        let lines: [Substring] = read(directory + "io").split(separator: "\n").filter { $0.dropFirst().hasPrefix("char: ") }
+        let lines: [Substring] = read("io").split(separator: "\n").filter { $0.dropFirst().hasPrefix("char: ") }
         bytes = lines.compactMap { UInt64($0.dropFirst("rchar: ".count)) }.reduce(0, &+)
     }
 

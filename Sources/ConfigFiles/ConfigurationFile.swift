@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// What a file gave: a sound configuration, and what is worth knowing about it.
 package struct LoadedConfiguration: Sendable, Hashable {
@@ -16,7 +17,7 @@ package enum ConfigurationFile {
     ) throws(ConfigurationErrors) -> LoadedConfiguration {
         let bytes: [UInt8]
         do throws(FileProblem) {
-            bytes = try SmallFile.read(path, limit: YAMLDocument.maximumBytes)
+            bytes = try Files.wholeFile(at: path, limit: YAMLDocument.maximumBytes)
         } catch {
             throw ConfigurationErrors(
                 path, [Diagnostic(.error, file: path, position: .start, "could not read the file: \(error.reason)")])
@@ -62,6 +63,6 @@ package enum TokenFileAccess {
 
     /// Limit: 64 KiB.
     package static var standard: TokenFileAccess {
-        .read { path throws(FileProblem) in try SmallFile.read(path, limit: 1 << 16) }
+        .read { path throws(FileProblem) in try Files.wholeFile(at: path, limit: 1 << 16) }
     }
 }

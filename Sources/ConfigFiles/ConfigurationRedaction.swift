@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Applies `Redactor` to a YAML file, a configuration or a runbook, and preserves its layout.
 package enum ConfigurationRedaction {
@@ -13,7 +14,7 @@ package enum ConfigurationRedaction {
     package static func redact(path: String) throws(ConfigurationErrors) -> Redacted {
         let bytes: [UInt8]
         do throws(FileProblem) {
-            bytes = try SmallFile.read(path, limit: YAMLDocument.maximumBytes)
+            bytes = try Files.wholeFile(at: path, limit: YAMLDocument.maximumBytes)
         } catch {
             throw ConfigurationErrors(
                 path, [Diagnostic(.error, file: path, position: .start, "could not read the file: \(error.reason)")])

@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import Synchronization
 
 /// The daemon's end of the wire to its guard.
@@ -91,7 +92,7 @@ package final class GuardClient: Sendable {
         guard descriptor >= 0 else {
             throw BastionError(
                 .unavailable, "could not connect to the guard at \"\(arguments.socketPath)\"",
-                detail: String(cString: strerror(errno)))
+                detail: SystemError.last.text)
         }
         let socket = GuardSocket(descriptor: descriptor)
         let welcome = try shakeHands(socket, arguments)
@@ -151,7 +152,7 @@ package final class GuardClient: Sendable {
         guard descriptor >= 0 else { return false }
         let peer = GuardSocket(descriptor: descriptor).peer()
         guard peer.isSameUser, peer.pid > 0, peer.pid != getpid() else { return false }
-        _ = pgb_kill(peer.pid, SIGKILL)
+        HostProcess(pid: peer.pid).signal(SIGKILL)
         return GuardTakeover.endServer(dataDirectory: arguments.dataDirectory, patience: patience, within: limit)
     }
 
@@ -162,7 +163,7 @@ package final class GuardClient: Sendable {
         let request = SpawnRequest(
             program: program, arguments: ["guard"] + arguments.commandLine, environment: currentEnvironment(),
             directory: "/", logFile: logsToFile ? arguments.logPath : nil)
-        guard request.withPointer({ pgb_detach($0) }) > 0 else {
+        guard request.detach() > 0 else {
             throw GuardFiles.failure("could not start the guard")
         }
     }

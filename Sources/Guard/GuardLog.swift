@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 
 /// The guard's log: one line per event on standard error.
 ///
@@ -14,8 +15,7 @@ struct GuardLog {
     private let isFile: Bool
 
     init() {
-        var information = stat()
-        isFile = fstat(2, &information) == 0 && information.st_mode & S_IFMT == S_IFREG
+        isFile = FileStatus(descriptor: 2)?.kind == .file
     }
 
     mutating func write(_ line: String, mayWait: Bool) {

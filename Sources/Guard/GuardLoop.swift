@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 
 /// The shell around `GuardCore`: turns descriptors into inputs and carries effects out.
 final class GuardLoop {
@@ -91,7 +92,7 @@ final class GuardLoop {
             if exchange(&hadDaemon, with: connection != nil), connection == nil { feed(.daemonDisconnected) }
         }
         watchdog.end()
-        unlink(arguments.socketPath)
+        FileEntry(arguments.socketPath).delete()
         GuardLog.write("guard.ended state=\(core.status.state.rawValue)")
     }
 
@@ -252,7 +253,7 @@ final class GuardLoop {
     private func readDataDirectoryEvents() {
         let seen = pgb_inotify_read(inotify, "standby.signal", "promote", "postmaster.pid")
         if seen & (PGB_FIRST_FILE_GONE | PGB_EVENTS_LOST) != 0,
-            access(processes.dataDirectory + "/standby.signal", F_OK) != 0
+            !Files.isReachable(processes.dataDirectory + "/standby.signal")
         {
             feed(.rogueSignal(.standbySignalVanished))
         }
@@ -355,7 +356,7 @@ final class GuardLoop {
             watchDataDirectory(spec.dataDirectory)
             feed(
                 .order(
-                    order, standbySignal: access(spec.dataDirectory + "/standby.signal", F_OK) == 0,
+                    order, standbySignal: Files.isReachable(spec.dataDirectory + "/standby.signal"),
                     processes: countProcesses(of: spec)))
         case .adopt(let request) where processes.postmaster == 0: adopt(order, request)
         default:

@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 
 /// The process that is parent of the postmaster and enforces the lease (docs/protocol.md#fencing-and-its-proof).
 ///
@@ -33,7 +34,7 @@ package enum GuardProcess {
     ) throws(BastionError) {
         try GuardFiles.prepare(arguments)
         let lock = try GuardFiles.lock(arguments)
-        defer { close(lock) }
+        defer { lock.release() }
         let loop = try GuardLoop(arguments: arguments, limitations: limitations, terminator: terminator)
         try loop.run()
     }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Turns on the invariant checks of daemon and guard in a release build, for tests.
 ///
@@ -43,10 +44,6 @@ package struct InvariantLog: Sendable {
 
     /// - Returns: The reason of a failure.
     private func append(line: String) -> String? {
-        let descriptor: Int32 = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NONBLOCK)
-        guard descriptor >= 0 else { return String(cString: strerror(errno)) }
-        defer { close(descriptor) }
-        let bytes: [UInt8] = Array((line + "\n").utf8)
-        return write(descriptor, bytes, bytes.count) == bytes.count ? nil : String(cString: strerror(errno))
+        OpenFile(path, flags: O_WRONLY | O_APPEND | O_NONBLOCK)?.write(Array((line + "\n").utf8)) == true ? nil : SystemError.last.text
     }
 }

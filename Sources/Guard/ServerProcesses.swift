@@ -1,6 +1,7 @@
 import CLinux
 import FailoverCore
 import Glibc
+import Host
 
 /// The postmaster of one data directory and every process that belongs to it, as the guard's kill path sees them.
 ///
@@ -20,11 +21,7 @@ struct ServerProcesses {
     }
 
     /// The path without symbolic links, as `/proc/<pid>/cwd` shows it; unchanged if it does not exist.
-    static func canonical(_ path: String) -> String {
-        guard let resolved = realpath(path, nil) else { return path }
-        defer { free(resolved) }
-        return String(cString: resolved)
-    }
+    static func canonical(_ path: String) -> String { Paths.canonical(path) ?? path }
 
     /// Starts the postmaster; false when the process could not even be forked.
     mutating func spawn(_ spec: PostmasterSpec) -> Bool {
@@ -33,7 +30,7 @@ struct ServerProcesses {
         let request = SpawnRequest(
             program: spec.program, arguments: spec.arguments, environment: spec.environment,
             directory: spec.dataDirectory, logFile: spec.logFile, parentDeathSignal: inProcess ? 0 : SIGQUIT)
-        let pid = request.withPointer { pgb_spawn($0) }
+        let pid = request.spawn()
         guard pid > 0 else { return false }
         postmaster = pid
         pidfd = pgb_pidfd_open(pid)
@@ -76,7 +73,7 @@ struct ServerProcesses {
 
     func signal(_ number: Int32) {
         guard postmaster > 0 else { return }
-        if pidfd >= 0 { _ = pgb_pidfd_signal(pidfd, number) } else { _ = pgb_kill(postmaster, number) }
+        if pidfd >= 0 { _ = pgb_pidfd_signal(pidfd, number) } else { HostProcess(pid: postmaster).signal(number) }
     }
 
     /// The process that writes the `promote` file and then signals, so that a stalled disk never holds the guard;

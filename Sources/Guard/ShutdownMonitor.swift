@@ -1,6 +1,7 @@
 import CLinux
 import ClusterModel
 import Glibc
+import Host
 
 /// Samples the checkpointer while PostgreSQL stops. Reads only `/proc`, so that no disk can delay the lease deadline (D6).
 final class ShutdownMonitor {
@@ -35,11 +36,10 @@ final class ShutdownMonitor {
     /// A process title can block its reader, so the checkpointer is recognized by ignoring SIGTERM. Last, the postmaster alone frees
     /// the shared memory.
     private static func samples(postmaster: Int32) -> [Int32: ProcessSample] {
-        guard let list: String = SmallFile.text("/proc/\(postmaster)/task/\(postmaster)/children") else { return [:] }
-        let children: [Int32] = list.split(separator: " ").prefix(maximumChildren).compactMap { Int32($0) }
+        let children: [Int32] = Array(HostProcess(pid: postmaster).children.prefix(maximumChildren))
         var samples: [Int32: ProcessSample] = [:]
         for pid in children.isEmpty ? [postmaster] : children {
-            let sample: ProcessSample? = ProcessSample(pid: pid) { SmallFile.text($0) ?? "" }
+            let sample: ProcessSample? = HostProcess(pid: pid).sample
             if pid == postmaster || sample?.ignoresTermination == true { samples[pid] = sample }
         }
         return samples

@@ -2,13 +2,15 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 
 /// One watchdog device as Linux offers it: a file whose opening starts it, every byte feeds it, and a `V` before the close stops it.
 /// Source: the kernel's Documentation/watchdog/watchdog-api.rst.
 struct WatchdogDevice {
     private static let magicClose = UInt8(ascii: "V")
     private static let food = UInt8(ascii: "1")
-    private var descriptor: Int32 = -1
+    private var device: OpenFile?
+    private var descriptor: Int32 { device?.descriptor ?? -1 }
 
     /// nil: nothing to say.
     mutating func obey(_ order: WatchdogOrder) -> WatchdogAnswer? {
@@ -22,14 +24,12 @@ struct WatchdogDevice {
 
     private mutating func start(_ settings: WatchdogSettings) -> WatchdogAnswer {
         // One that could not be stopped is still open.
-        if descriptor < 0 { descriptor = open(settings.device, O_WRONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY) }
+        if device == nil { device = OpenFile(settings.device, flags: O_WRONLY | O_NONBLOCK | O_NOCTTY) }
         guard descriptor >= 0 else {
-            return .failed(errno == EBUSY ? "another program has it open" : "could not be opened: \(WatchdogDevice.lastError)")
+            return .failed(errno == EBUSY ? "another program has it open" : "could not be opened: \(SystemError.last.text)")
         }
-        var information = stat()
-        guard fstat(descriptor, &information) == 0, information.st_mode & S_IFMT != S_IFREG else {
-            close(descriptor)
-            descriptor = -1
+        guard let kind = device?.status?.kind, kind != .file else {
+            device = nil
             return .failed("it is an ordinary file")
         }
         let wanted = settings.limitMilliseconds
@@ -44,8 +44,7 @@ struct WatchdogDevice {
         // First of all, so that a guard that ends here leaves none behind that runs.
         guard write(WatchdogDevice.magicClose) else { return give(up: "could not be stopped") }
         if pgb_watchdog_disable(descriptor) != 0, errno == EBUSY { return .cannotStop }
-        close(descriptor)
-        descriptor = -1
+        device = nil
         return .stopped
     }
 
@@ -56,11 +55,8 @@ struct WatchdogDevice {
 
     /// Closed without the magic byte it goes on: a device that only stumbled still resets the machine, unless it can be opened again.
     private mutating func give(up what: String) -> WatchdogAnswer {
-        let reason = "\(what): \(WatchdogDevice.lastError)"
-        close(descriptor)
-        descriptor = -1
+        let reason = "\(what): \(SystemError.last.text)"
+        device = nil
         return .failed(reason)
     }
-
-    private static var lastError: String { String(cString: strerror(errno)) }
 }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Where log lines go.
 package protocol LogOutput: Sendable {
@@ -39,10 +40,8 @@ package struct JournalOutput: LogOutput {
 
     /// Whether systemd connected this process's standard error with the journal.
     package static func isStandardErrorTheJournal(_ journalStream: String?) -> Bool {
-        guard let journalStream else { return false }
-        var status = stat()
-        guard fstat(2, &status) == 0 else { return false }
-        return journalStream == "\(status.st_dev):\(status.st_ino)"
+        guard let journalStream, let status = FileStatus(descriptor: 2) else { return false }
+        return journalStream == "\(status.device):\(status.inode)"
     }
 
     package func write(_ line: LogLine, format: LogLine.Format) {

@@ -1,7 +1,8 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
 import FoundationEssentials
+import LocalNode
+import LocalSandbox
 import Operations
 
 /// From the client's options to something that can ask a daemon.
@@ -13,7 +14,9 @@ enum Connection {
                 guard let wanted = name ?? file.current else { return nil }
                 return try file.require(wanted)
             },
-            makeInvoker: { options throws(BastionError) in try ClientConnection.invoker(options) })
+            makeInvoker: { options throws(BastionError) in 
+            try ClientConnection.invoker(options) { SandboxEntry.hint(besides: options.configurationPath) }
+        })
     }
 }
 

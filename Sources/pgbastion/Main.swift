@@ -1,6 +1,8 @@
+import Backups
 import Bastion
 import ClusterModel
 import CommandLineInterface
+import Diagnostics
 import FoundationEssentials
 import Glibc
 

@@ -1,6 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 import Testing
 
 @testable import BackupArchive
@@ -19,9 +20,9 @@ import Testing
             var contents = Fixture.contents()
             contents.state = .spool(state)
             let prepared = try contents.prepared()
-            try RepositoryFile.create(archive) { (descriptor) throws(BastionError) in
+            try DurableFiles.create(archive) { (file) throws(BastionError) in
                 try ArchiveWriter.write(prepared) { (piece) throws(BastionError) in
-                    try RepositoryFile.write(descriptor, piece, archive)
+                    try DurableFiles.append(piece, to: file, path: archive)
                 }
             }
         }
@@ -32,11 +33,11 @@ import Testing
         let peak = try peakKibibytes()
         let raw = directory + "/raft/state"
         #expect(mkdir(directory + "/raft", 0o700) == 0)
-        try RepositoryFile.create(raw) { (descriptor) throws(BastionError) in
+        try DurableFiles.create(raw) { (file) throws(BastionError) in
             try state.forEach { (piece) throws(BastionError) in
                 var outcome = Result<Void, BastionError>.success(())
                 piece.withUnsafeBytes { bytes in
-                    outcome = Result { () throws(BastionError) in try RepositoryFile.write(descriptor, bytes, raw) }
+                    outcome = Result { () throws(BastionError) in try DurableFiles.append(bytes, to: file, path: raw) }
                 }
                 try outcome.get()
             }

@@ -1,6 +1,7 @@
 import CLibArchive
 import ClusterModel
 import Glibc
+import Host
 
 @testable import BackupArchive
 
@@ -36,10 +37,10 @@ enum Fixture {
 
     static func overwrite(_ path: String, _ bytes: [UInt8]) throws {
         unlink(path)
-        try RepositoryFile.create(path) { (descriptor) throws(BastionError) in
+        try DurableFiles.create(path) { (file) throws(BastionError) in
             var outcome = Result<Void, BastionError>.success(())
             bytes.withUnsafeBytes { buffer in
-                outcome = Result { () throws(BastionError) in try RepositoryFile.write(descriptor, buffer, path) }
+                outcome = Result { () throws(BastionError) in try DurableFiles.append(buffer, to: file, path: path) }
             }
             try outcome.get()
         }

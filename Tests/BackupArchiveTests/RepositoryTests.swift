@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import Testing
 
 @testable import BackupArchive
@@ -83,7 +84,7 @@ import Testing
         do {
             let first = try repository.lock()
             // What a fork gives to the child until it executes its program.
-            copies = [dup(first.descriptor)]
+            copies = [dup(first.file.descriptor)]
         }
         defer { for copy in copies { close(copy) } }
         #expect(copies.allSatisfy { $0 >= 0 })
@@ -118,7 +119,7 @@ import Testing
                 }
             }
         }
-        #expect(try RepositoryFile.names(in: directory) == [".lock"])
+        #expect(Files.names(in: directory) == [".lock"])
     }
 
     @Test func `prune leaves foreign files and pins, and puts damaged archives aside`() throws {
@@ -128,14 +129,14 @@ import Testing
         try Fixture.overwrite("\(directory)/\(names[1])", try Fixture.bytes(Fixture.contents(index: 2)))
         let lock = try repository.lock()
         try repository.keep(names[0], by: "me", note: "audit", holding: lock, now: later(200))
-        let before = try RepositoryFile.names(in: directory)
+        let before = Files.names(in: directory)
         func prune(_ dryRun: Bool) throws -> BackupRepository.Pruned {
             try repository.prune(
                 RetentionTests.lastOnly(1), clusterID: "c1", series: "default", holding: lock, now: later(200), dryRun: dryRun)
         }
         let plan = try prune(true).plan
         #expect(plan.decisions.map(\.verdict) == [.keep, .ignore, .delete, .delete, .keep])
-        #expect(try RepositoryFile.names(in: directory) == before)
+        #expect(Files.names(in: directory) == before)
         let done = try prune(false)
         #expect(done.deleted == [names[2], names[3]])
         #expect(done.quarantined == [names[1]])
@@ -175,7 +176,7 @@ import Testing
         }
         #expect(try repository.list().count == 1)
         try Fixture.create(repository, index: 2, at: later(50))
-        #expect(try RepositoryFile.names(in: directory).filter { $0.contains(".partial-") } == [".main-new.tar.gz.partial-2"])
+        #expect(Files.names(in: directory).filter { $0.contains(".partial-") } == [".main-new.tar.gz.partial-2"])
         #expect(try repository.list().count == 2)
     }
 

@@ -1,6 +1,7 @@
 import ClusterModel
 import Digests
 import Glibc
+import Host
 import Testing
 
 @testable import BackupArchive
@@ -20,7 +21,7 @@ import Testing
         var read: [UInt8] = []
         try spool.forEach { (piece) throws(BastionError) in read += piece }
         #expect(read == bytes)
-        #expect(try RepositoryFile.names(in: path).isEmpty)
+        #expect(Files.names(in: path).isEmpty)
     }
 
     @Test func `a spooled state gives the same archive as one in memory`() throws {

@@ -2,18 +2,20 @@ import BackupArchive
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import NodeCore
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
 
 /// Finding and opening archives: without a configuration, from released versions, encrypted, and with redacted state.
 @Suite struct ArchiveAccessTests {
     private let node = StoppedNode()
 
     private func run(_ verb: String, _ input: JSONValue = [:]) async throws -> OperationResult {
-        let commands = OfflineCommands(
+        let commands = BackupCommands(
             configurationPath: node.path("pgbastion.yaml"),
             connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
         return try await commands.run("backup." + verb, input: input)
@@ -64,7 +66,7 @@ import Testing
             system("cd \(node.directory) && (age-keygen -o key && age-keygen -o other && age-keygen -y key >public) 2>/dev/null") == 0)
         let encryption: JSONValue = ["encrypt_to": .array([.string(node.path("public"))])]
         let path = try await create(encryption)
-        #expect(!TextFiles.entries(node.backups).contains { $0.hasSuffix(".tar.gz") })
+        #expect(!Files.names(in: node.backups).contains { $0.hasSuffix(".tar.gz") })
         #expect(try await run("list").data["backups"]?.elements?.first?["encrypted"] == .bool(true))
         #expect(try await run("verify").text.contains("quick  passed"))
         #expect(try await run("verify", ["level": "full"]).exitStatus == 2)
@@ -89,12 +91,12 @@ import Testing
             """
         try #require(system(script) == 0)
         _ = try await create(["encrypt_to": .array([.string(node.path("public"))])])
-        let files = TextFiles.entries(node.backups).sorted()
+        let files = Files.names(in: node.backups).sorted()
         // age quotes the name of a missing file.
         for identity in ["cut-armor", "cut-header", "cut-key", "trailing data"] {
             let result = try await run("verify", ["all": .bool(true), "quarantine": .bool(true), "identity": .string(node.path(identity))])
             #expect(result.exitStatus == 2 && result.text.contains("could not decrypt"), "\(identity): \(result.text)")
-            #expect(TextFiles.entries(node.backups).sorted() == files, "\(identity)")
+            #expect(Files.names(in: node.backups).sorted() == files, "\(identity)")
         }
     }
 
@@ -111,7 +113,7 @@ import Testing
             raft: manifest.raft, stateFacts: .init(schemaVersion: 1, agreedBy: [], disagree: [], counts: [:]), postgres: manifest.postgres,
             state: .bytes(state.canonicalBytes), membership: Array("{}".utf8), facts: Array("{}".utf8), runs: Array("[]".utf8)
         ).prepared()
-        try TextFiles.write(try ArchiveWriter.bytes(of: prepared), to: path)
+        try DurableFiles.replace(try ArchiveWriter.bytes(of: prepared), at: path)
         unlink(path + ".sha256")
         let result = try await run("verify", ["archive": .string(path), "quarantine": .bool(true)])
         #expect(result.exitStatus == status && (access(path, F_OK) == 0) == (status == 65), "\(result.text)")
@@ -121,7 +123,7 @@ import Testing
         try node.make(entries: 3, committed: 3)
         let inputs: [JSONValue] = [["copy_to": .array(["gs://bucket"])], ["encrypt_to": .array(["age1typo"])], ["all_nodes": .bool(true)]]
         for input in inputs { await #expect(throws: BastionError.self) { try await create(input) } }
-        #expect(TextFiles.entries(node.backups).filter { $0 != ".lock" }.isEmpty)
+        #expect(Files.names(in: node.backups).filter { $0 != ".lock" }.isEmpty)
     }
 
     @Test func `settings with secrets move from the state to the manifest, and voters are compared before that`() throws {

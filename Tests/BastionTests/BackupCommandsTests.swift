@@ -2,20 +2,23 @@ import BackupArchive
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import NodeCore
 import Operations
 import RaftCore
 import RaftIO
 import Testing
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
+@testable import RunbookHost
 
 /// `backup ...` on the directory of a stopped daemon, and what is read from it (P11).
 @Suite struct BackupCommandsTests {
     private let folder = StoppedNode()
 
-    private func commands() -> OfflineCommands {
-        OfflineCommands(
+    private func commands() -> BackupCommands {
+        BackupCommands(
             configurationPath: folder.path("pgbastion.yaml"),
             connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
     }
@@ -61,7 +64,7 @@ import Testing
         #expect(diff.text.contains("\n+ nodes.") && !diff.text.contains("{"), "\(diff.text)")
         let drilled = try await run("backup.drill", [("temp", .string(folder.path("")))])
         #expect(drilled.data["ok"] == .bool(true))
-        #expect(!TextFiles.entries(folder.path("")).contains { $0.hasPrefix("pgbastion-drill") })
+        #expect(!Files.names(in: folder.path("")).contains { $0.hasPrefix("pgbastion-drill") })
     }
 
     @Test func `no secret of the configuration reaches an archive (F4)`() async throws {
@@ -95,7 +98,7 @@ import Testing
             return try await commands.run(list, .record([("nonsense", .bool(true))]))
         }
         #expect(field?.code == .invalidRequest)
-        #expect(TextFiles.entries(folder.backups).filter { $0 != ".lock" }.isEmpty)
+        #expect(Files.names(in: folder.backups).filter { $0 != ".lock" }.isEmpty)
     }
 
     @Test func `an unreadable configuration is 78 with the hint, and --no-config goes on`() async throws {
@@ -113,7 +116,7 @@ import Testing
         try folder.make(entries: 2, committed: 2)
         _ = try await create()
         await #expect(processExitsWith: .signal(SIGKILL)) { [path = folder.directory as String, step = step as String] in
-            var dying = OfflineCommands(
+            var dying = BackupCommands(
                 configurationPath: path + "/pgbastion.yaml",
                 connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon") }, note: { _ in })
             dying.passed = { if $0.name == step { kill(getpid(), SIGKILL) } }
@@ -121,7 +124,7 @@ import Testing
         }
         #expect(try await run("backup.verify", [("all", .bool(true))]).exitStatus == 0)
         _ = try await create()
-        #expect(!TextFiles.entries(folder.backups).contains { $0.contains(".partial-") })
+        #expect(!Files.names(in: folder.backups).contains { $0.contains(".partial-") })
     }
 
     @Test func `the textfile keeps the last success when a run fails`() throws {
@@ -132,7 +135,7 @@ import Testing
         line.exitStatus = 9
         line.at = 9_000
         try BackupTextfile(line: line, startedAt: 8_000).write(to: path)
-        let text = try #require(TextFiles.read(path))
+        let text = try #require(Files.text(of: path))
         #expect(text.contains("pgbastion_backup_last_success_timestamp_seconds{series=\"default\"} 5\n"))
         #expect(text.contains("pgbastion_backup_last_exit_code{series=\"default\"} 9\n"))
         #expect(text.contains("# TYPE pgbastion_backup_verified gauge\n"))
@@ -150,12 +153,12 @@ final class StoppedNode: Sendable {
         directory = "/tmp/pgbastion-stopped-test-\(getpid())-\(UInt32.random(in: .min ... .max))"
         mkdir(directory, 0o700)
     }
-    deinit { TextFiles.removeTree(directory) }
+    deinit { Files.removeTree(directory) }
 
     func path(_ name: String) -> String { name.isEmpty ? directory : "\(directory)/\(name)" }
 
     func make(entries: Int, committed: UInt64) throws {
-        try TextFiles.write(
+        try DurableFiles.replace(
             """
             node:
               name: node1
@@ -169,7 +172,7 @@ final class StoppedNode: Sendable {
             backup:
               dir: \(backups)
 
-            """, to: path("pgbastion.yaml"))
+            """, at: path("pgbastion.yaml"))
         let store = try RaftLogStore.open(directory: raft)
         let cluster = ClusterID(rawValue: 77)
         try store.adopt(clusterID: cluster, epoch: 1)
@@ -202,11 +205,11 @@ final class StoppedNode: Sendable {
     func files() -> [String: [UInt8]] {
         var found: [String: [UInt8]] = [:]
         func walk(_ path: String) {
-            for name in TextFiles.entries(path) {
+            for name in Files.names(in: path) {
                 let inner = "\(path)/\(name)"
                 var status = stat()
                 guard lstat(inner, &status) == 0 else { continue }
-                if status.st_mode & S_IFMT == S_IFDIR { walk(inner) } else { found[inner] = Array((TextFiles.read(inner) ?? "").utf8) }
+                if status.st_mode & S_IFMT == S_IFDIR { walk(inner) } else { found[inner] = Array((Files.text(of: inner) ?? "").utf8) }
             }
         }
         walk(raft)

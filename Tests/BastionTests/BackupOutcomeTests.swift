@@ -1,17 +1,18 @@
 import BackupArchive
 import ClusterModel
 import Glibc
+import Host
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import Backups
 
 /// The exit statuses of `backup create` and `backup verify`.
 @Suite struct BackupOutcomeTests {
     private let folder = StoppedNode()
 
-    private var commands: OfflineCommands {
-        OfflineCommands(
+    private var commands: BackupCommands {
+        BackupCommands(
             configurationPath: folder.path("pgbastion.yaml"),
             connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
     }
@@ -45,7 +46,7 @@ import Testing
         let damaged = try path(try await create())
         unlink(unsealed + ".sha256")
         damage(damaged)
-        try TextFiles.write("not ours", to: folder.path("foreign.tar.gz"))
+        try DurableFiles.replace("not ours", at: folder.path("foreign.tar.gz"))
         func verify(_ word: String) async throws -> Int32 {
             try await status { try await run("backup.verify", [("archive", .array([.string(word)]))]) }
         }
@@ -116,7 +117,7 @@ import Testing
         let name = String(try #require(made.split(separator: "/").last))
         #expect(try ArchiveFile(path: made).sha256() == ArchiveFile(path: "\(copies)/\(name)").sha256())
         #expect(access("\(copies)/\(name).sha256", F_OK) == 0)
-        try TextFiles.write("a file", to: folder.path("file"))
+        try DurableFiles.replace("a file", at: folder.path("file"))
         #expect(try await status { try await create([("copy_to", .array([.string(folder.path("file"))]))]) } == 7)
         #expect(try await status { try await run("backup.verify", [("all", .bool(true))]) } == 0)
     }
@@ -125,12 +126,12 @@ import Testing
         async throws
     {
         try folder.make(entries: 3, committed: 3)
-        let text = try #require(TextFiles.read(folder.path("pgbastion.yaml")))
+        let text = try #require(Files.text(of: folder.path("pgbastion.yaml")))
         let keeping = ["last", "hourly", "daily", "weekly", "monthly"].map { "    keep_\($0): 0\n" }.joined()
-        try TextFiles.write(
-            text + "  retention:\n\(keeping)    keep_within: 7d\n    min_redundancy: 1\n", to: folder.path("pgbastion.yaml"))
+        try DurableFiles.replace(
+            text + "  retention:\n\(keeping)    keep_within: 7d\n    min_redundancy: 1\n", at: folder.path("pgbastion.yaml"))
         #expect(try await status { try await create([("retention", .string("0s"))]) } == 78)
-        #expect(!TextFiles.entries(folder.backups).contains { $0.hasSuffix(".tar.gz") })
+        #expect(!Files.names(in: folder.backups).contains { $0.hasSuffix(".tar.gz") })
         for _ in 0..<2 { _ = try await create([("no_prune", .bool(true))]) }
         #expect(try await create().data["pruned"]?.elements?.isEmpty == true)
         let pruned = try await create([("retention", .string("1s")), ("keep", .bool(true))])
@@ -143,7 +144,7 @@ import Testing
         #expect(try await status { try await create([("once_per", .string("1h"))]) } == 64)
         let failure = await #expect(throws: BastionError.self) { try await run("backup.create") }
         #expect(failure?.code.exitStatus == 5)
-        #expect(TextFiles.entries(folder.backups).filter { $0 != ".lock" }.isEmpty)
+        #expect(Files.names(in: folder.backups).filter { $0 != ".lock" }.isEmpty)
     }
 
     @Test func `offline the catalogue cannot be told, which is a warning`() async throws {

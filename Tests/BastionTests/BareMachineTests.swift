@@ -1,10 +1,14 @@
 import ClusterModel
 import ConfigFiles
 import Glibc
+import Host
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
+@testable import Recovery
+@testable import RunbookHost
 
 /// `restore --bootstrap` without a configuration file. The data restore itself is tested in Tests/Recovery.
 @Suite struct BareMachineTests {
@@ -16,11 +20,11 @@ import Testing
     private func loseMachine(postgresql: String = "", other: String = "") async throws -> RestoreInput {
         try folder.make(entries: 3, committed: 3)
         let section = "postgresql:\n  bin_dir: \(folder.directory)\n  data_dir: \(folder.path("data"))\n  \(postgresql)\n"
-        try TextFiles.write(try #require(TextFiles.read(path)) + section + other, to: path)
+        try DurableFiles.replace(try #require(Files.text(of: path)) + section + other, at: path)
         let commands = OfflineCommands(
             configurationPath: path, connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon") }, note: { _ in })
         _ = try await commands.run(BackupOperations.create, .record([("offline", .bool(true))]))
-        for name in TextFiles.entries(folder.directory) where name != "backups" { TextFiles.removeTree(folder.path(name)) }
+        for name in Files.names(in: folder.directory) where name != "backups" { Files.removeTree(folder.path(name)) }
         var input = RestoreInput(archive: "latest")
         (input.dir, input.noData) = (folder.backups, true)
         return input
@@ -35,7 +39,7 @@ import Testing
             postgresql: "connect_dsn: host=127.0.0.1 password=hunter2hunter2 port=6001",
             other: "hooks:\n  on_start: [/bin/echo, \"a, b\\\\n\", 'say \"x\"']\n  on_stop: [/bin/echo, --password=swordfish]\n")
         _ = try await entry.planRestore(input)
-        #expect(TextFiles.entries(folder.directory) == ["backups"])
+        #expect(Files.names(in: folder.directory) == ["backups"])
         let text = try await entry.restore(input).text
         #expect(text.contains("supply again: hooks.on_stop") && text.contains("supply again: postgresql.connect_dsn"))
         let configuration = try RecoverySite(configurationPath: path).configuration
@@ -45,21 +49,21 @@ import Testing
 
     @Test func `a token of the operator is used, and survives the undo`() async throws {
         let input = try await loseMachine(postgresql: "connect_dsn: postgresql://u:hunter2hunter2@127.0.0.1:6001/postgres")
-        try TextFiles.write("mine\n", to: folder.path("api-token"))
+        try DurableFiles.replace("mine\n", at: folder.path("api-token"))
         _ = try await entry.restore(input)
         #expect(try RecoverySite(configurationPath: path).configuration.api.authToken?.revealed == "mine")
         _ = try await entry.undo()
-        #expect(TextFiles.read(path) == nil && TextFiles.read(folder.path("api-token")) == "mine\n")
+        #expect(Files.text(of: path) == nil && Files.text(of: folder.path("api-token")) == "mine\n")
         _ = try await entry.restore(input)
-        #expect(TextFiles.read(path) != nil)
+        #expect(Files.text(of: path) != nil)
     }
 
     @Test func `an earlier recovery target never limits a restore silently`() async throws {
         var input = try await loseMachine(postgresql: "bootstrap: {method: pgbackrest, recovery_target: xid=700}")
         _ = try await entry.restore(input)
-        let text = try #require(TextFiles.read(path))
+        let text = try #require(Files.text(of: path))
         #expect(!text.contains("xid=700"))
-        try TextFiles.write(text.replacing("method: pgbackrest", with: "method: pgbackrest\n    recovery_target: xid=700"), to: path)
+        try DurableFiles.replace(text.replacing("method: pgbackrest", with: "method: pgbackrest\n    recovery_target: xid=700"), at: path)
         input.noData = nil
         #expect(await refusal(input) == "target_unclear")
     }
@@ -73,7 +77,7 @@ import Testing
         input.target = "yesterday"
         let error = await #expect(throws: BastionError.self) { try await entry.restore(input) }
         #expect(error?.code == .usage && error?.message.contains("--target") == true)
-        #expect(TextFiles.entries(folder.directory) == ["backups"])
+        #expect(Files.names(in: folder.directory) == ["backups"])
     }
 
     @Test func `the data comes from the stanza that the cluster archives to, not the one it was bootstrapped from`() throws {
@@ -88,7 +92,8 @@ import Testing
 
     @Test func `pgBackRest's files lose their secrets and never shadow the operator's`() throws {
         let files = PgBackRestFiles(directory: folder.path("pgbackrest"))
-        try TextFiles.write("[global]\n#repo1-s3-key=OLD\nrepo1-s3-key = AKIA\nrepo1-s3-key-type=shared\n", to: files.directory + ".conf")
+        try DurableFiles.replace(
+            "[global]\n#repo1-s3-key=OLD\nrepo1-s3-key = AKIA\nrepo1-s3-key-type=shared\n", at: files.directory + ".conf")
         var archived = try #require(files.archived())
         #expect(files.restored(from: archived).isEmpty)
         unlink(files.directory + ".conf")
@@ -100,8 +105,8 @@ import Testing
         let (running, abandoned) = (try ScratchDirectory(in: folder.directory), folder.path("pgbastion-drill-killed"))
         defer { running.delete() }
         mkdir(abandoned, 0o700)
-        try TextFiles.write("", to: abandoned + "/drill.lock")
+        try DurableFiles.replace("", at: abandoned + "/drill.lock")
         try ScratchDirectory(in: folder.directory).delete()
-        #expect(TextFiles.entries(folder.directory).map(folder.path) == [running.path])
+        #expect(Files.names(in: folder.directory).map(folder.path) == [running.path])
     }
 }

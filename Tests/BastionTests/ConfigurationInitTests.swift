@@ -1,8 +1,10 @@
 import ClusterModel
 import ConfigFiles
+import Host
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import Recovery
 
 @Suite struct ConfigurationInitTests {
     private let folder = StoppedNode()
@@ -10,8 +12,8 @@ import Testing
     @Test(arguments: ["token", "token\n", "token\r\n", "\u{FEFF}token\r\nmore\r\n"])
     func `the members' token is read as editors on any system write it`(text: String) throws {
         let file = folder.directory + "/members-token"
-        try TextFiles.write(text, to: file)
-        #expect(try ConfigurationInit.token(in: file).revealed == "token")
+        try DurableFiles.replace(text, at: file)
+        #expect(try TokenFile.token(in: file).revealed == "token")
     }
 
     @Test(arguments: [

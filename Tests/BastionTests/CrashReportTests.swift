@@ -1,7 +1,8 @@
 import ClusterModel
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+
 
 @Suite struct CrashReportTests {
     @Test func `the last words of a process are read field by field, whatever else stands there`() throws {

@@ -2,7 +2,7 @@ import ClusterModel
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import Backups
 
 /// The decisions of `backup setup` and `backup --data`. Tests/Recovery/test_data_backups.py runs both with pgBackRest.
 @Suite struct DataBackupSetupTests {

@@ -6,7 +6,8 @@ import Synchronization
 import Testing
 import Waiting
 
-@testable import Bastion
+@testable import Host
+@testable import NodeDaemon
 
 /// Real programs, as `hooks` runs them.
 @Suite(.serialized) struct HookDeskTests {

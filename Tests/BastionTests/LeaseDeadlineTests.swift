@@ -3,7 +3,7 @@ import FailoverCore
 import ProxyServer
 import Testing
 
-@testable import Bastion
+@testable import NodeDaemon
 
 @Suite struct LeaseDeadlineTests {
     @Test(arguments: [(GuardState.primary, true), (.fencing, false)])

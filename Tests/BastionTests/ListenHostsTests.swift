@@ -2,7 +2,7 @@ import ClusterModel
 import ConfigFiles
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
 
 @Suite struct ListenHostsTests {
     @Test(arguments: [

@@ -6,7 +6,9 @@ import NodeCore
 import Synchronization
 import Testing
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
+@testable import NodeDaemon
 
 @Suite struct MemberSecretsTests {
     private func configuration(token: String, secret: String? = nil, previous: String? = nil) throws -> NodeConfiguration {
@@ -38,7 +40,8 @@ import Testing
     }
 
     @Test func `a retired token is refused, and a new one admits joining nodes`() throws {
-        var secrets: MemberSecrets = MemberSecrets(rotated: [Secret("rotated")], retired: [MemberSecrets.digest(of: Secret("old"))])
+        var secrets: MemberSecrets = MemberSecrets()
+        (secrets.rotated, secrets.retired) = ([Secret("rotated")], [MemberSecrets.digest(of: Secret("old"))])
         secrets.update(from: try configuration(token: "old"), state: nil)
         #expect(accepted(secrets, try configuration(token: "old")) == ["rotated"])
         #expect(accepted(secrets, try configuration(token: "new")) == ["rotated", "new"])

@@ -3,7 +3,8 @@ import Glibc
 import RaftIO
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import Recovery
 
 /// Whether the silence of other members proves anything, before a Raft directory is replaced on the strength of it.
 @Suite struct MemberSurveyTests {

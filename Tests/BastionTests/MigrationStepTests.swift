@@ -3,7 +3,8 @@ import FailoverCore
 import RaftIO
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import PatroniMigration
 
 /// The decisions of `migrate step`.
 @Suite struct MigrationStepTests {
@@ -70,8 +71,8 @@ import Testing
         source.cluster = PatroniCluster(try value("members: [{name: b, role: replica}, {name: c, role: replica}]"))
         let all: InheritedStandbys = standbys("a", "b", "c", required: 2)
         let member: PeerHello = try hello(properties: [MigrationRecord.standbysProperty: MembershipFiles.json(of: all)])
-        #expect(MigrationRecord.standbys(source: source, member: member) == all)
-        #expect(MigrationRecord.standbys(source: source, member: nil) == standbys("b", "c", required: 1))
+        #expect(MigrationRecord.standbys(local: source.inheritedStandbys, member: member) == all)
+        #expect(MigrationRecord.standbys(local: source.inheritedStandbys, member: nil) == standbys("b", "c", required: 1))
     }
 
     @Test func `a rollback after a switchover holds the other nodes that may be synchronous`() throws {
@@ -89,8 +90,8 @@ import Testing
     // MARK: Joining
 
     @Test func `a take-over stops waiting when the cluster has lost its leader, but not during one election`() throws {
-        let led: PeerHello = try hello(properties: [PeerDirectory.leaderProperty: "yes"])
-        let leaderless: PeerHello = try hello(properties: [PeerDirectory.leaderProperty: ""])
+        let led: PeerHello = try hello(properties: [PeerHello.leaderProperty: "yes"])
+        let leaderless: PeerHello = try hello(properties: [PeerHello.leaderProperty: ""])
         var watch: JoinWatch = JoinWatch()
         let givesUp: [Bool] = [[led], [], [leaderless, led], [leaderless], []].map { watch.observe(state: nil, members: $0) != nil }
         #expect(givesUp == [false, false, false, false, true])
@@ -99,7 +100,7 @@ import Testing
     @Test(arguments: [(RollBack.pauseReason, true), ("maintenance", false)])
     func `a take-over stops waiting when the cluster is paused for a rollback`(reason: String, givesUp: Bool) throws {
         var watch: JoinWatch = JoinWatch()
-        let members: [PeerHello] = [try hello(properties: [PeerDirectory.leaderProperty: "yes"])]
+        let members: [PeerHello] = [try hello(properties: [PeerHello.leaderProperty: "yes"])]
         let obstacle: String? = watch.observe(state: ["paused": ["reason": .string(reason)]], members: members)
         #expect((obstacle != nil) == givesUp)
     }

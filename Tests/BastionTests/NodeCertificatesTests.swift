@@ -1,12 +1,14 @@
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import NodeCore
 import Secrecy
 import Synchronization
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import NodeDaemon
 
 /// The certificate that a node makes for itself.
 @Suite struct NodeCertificatesTests {
@@ -27,7 +29,7 @@ import Testing
             onEvent: { [world] event in world.events.withLock { $0.append(event) } })
     }
 
-    private func text(_ path: String) throws -> String { try #require(TextFiles.read(path)) }
+    private func text(_ path: String) throws -> String { try #require(Files.text(of: path)) }
 
     private func committed(_ offer: AuthorityOffer, former: [String] = []) -> ClusterAuthority {
         ClusterAuthority(certificate: offer.certificate, key: offer.key, former: former)
@@ -109,7 +111,7 @@ import Testing
 
     @Test func `a folder that cannot be written is told, and no event shows a key`() throws {
         let certificates = certificates()
-        try TextFiles.write("in the way", to: certificates.files.folder)
+        try DurableFiles.replace("in the way", at: certificates.files.folder)
         #expect(certificates.check(leads: false) == nil)
         #expect(world.events.withLock { $0.map(\.name) } == ["certificates.failed"])
         unlink(certificates.files.folder)

@@ -1,9 +1,11 @@
 import ClusterModel
 import ConfigFiles
 import Glibc
+import Host
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import PatroniMigration
 
 @Suite struct OtherManagerTests {
     private let folder: PatroniFolder
@@ -43,7 +45,7 @@ import Testing
     }
 
     @Test func `a manager in a container does not control a data directory only because the path is the same`() {
-        let (data, other) = (MachineInspection.status(folder.path + "/data"), MachineInspection.status(folder.path))
+        let (data, other) = (FileStatus(of: folder.path + "/data"), FileStatus(of: folder.path))
         #expect(!ManagerProcess.isSameDirectory(ours: nil, theirs: data, isSamePath: true), "this node has none yet")
         #expect(!ManagerProcess.isSameDirectory(ours: data, theirs: nil, isSamePath: true))
         #expect(!ManagerProcess.isSameDirectory(ours: data, theirs: other, isSamePath: true))

@@ -1,9 +1,12 @@
 import ClusterModel
 import Glibc
+import Host
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import LocalSandbox
+@testable import Recovery
 
 /// Commands that delete directories, beside directories of the operator.
 @Suite struct OwnedDeletionTests {
@@ -12,32 +15,32 @@ import Testing
     @Test func `a purge deletes only generated names, and logs it`() async throws {
         let (ours, theirs) = (folder.raft + ".reset-20200101T000000Z", [".reset-1", ".reset-before-2019"].map { folder.raft + $0 })
         try folder.make(entries: 3, committed: 3)
-        TextFiles.removeTree(folder.raft)
-        for path in theirs + [ours, folder.raft] { try makeDirectories(path) }
+        Files.removeTree(folder.raft)
+        for path in theirs + [ours, folder.raft] { try DurableFiles.makeDirectories(path) }
         let site = try RecoverySite(configurationPath: folder.path("pgbastion.yaml"))
-        try makeDirectories(folder.path("state"))
+        try DurableFiles.makeDirectories(folder.path("state"))
         var input = ResetInput()
         input.purgeOlder = DurationValue(.seconds(60))
         let plan = try await NodeReset(site: site).plan(input)
         #expect(plan.purges == [ours])
         _ = try NodeReset(site: site).carryOut(plan)
         #expect(access(ours, F_OK) != 0 && theirs.allSatisfy { access($0, F_OK) == 0 })
-        #expect(TextFiles.read(folder.path("state/deletions.log"))?.contains(ours) == true)
+        #expect(Files.text(of: folder.path("state/deletions.log"))?.contains(ours) == true)
     }
 
     @Test func `a drill spares a scratch directory that the operator renamed`() throws {
         let kept = folder.path("pgbastion-drill-Ab12Cd-keep")
-        try makeDirectories(kept)
-        try TextFiles.write("", to: kept + "/drill.lock")
+        try DurableFiles.makeDirectories(kept)
+        try DurableFiles.replace("", at: kept + "/drill.lock")
         try ScratchDirectory(in: folder.directory).delete()
-        #expect(TextFiles.entries(kept) == ["drill.lock"])
+        #expect(Files.names(in: kept) == ["drill.lock"])
     }
 
     @Test func `the copy of a sandbox does not lead to the original`() throws {
         let (original, copy) = (folder.path("original"), folder.path("copy"))
-        for path in [original, copy] { try makeDirectories(path) }
+        for path in [original, copy] { try DurableFiles.makeDirectories(path) }
         try SandboxLayout(directory: original, count: 1, basePort: 20_000, binDirectory: "/nonexistent", token: "t").save()
-        try TextFiles.write(try #require(TextFiles.read(SandboxLayout.file(original))), to: SandboxLayout.file(copy))
+        try DurableFiles.replace(try #require(Files.text(of: SandboxLayout.file(original))), at: SandboxLayout.file(copy))
         #expect(try SandboxLayout.load(original).directory == original)
         let refusal = #expect(throws: BastionError.self) { try SandboxLayout.load(copy) }
         #expect(refusal?.code == .preconditionFailed)

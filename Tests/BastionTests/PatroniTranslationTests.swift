@@ -1,21 +1,23 @@
 import ClusterModel
 import ConfigFiles
 import Glibc
+import Host
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import PatroniMigration
 
 /// A directory with Patroni's files, which is deleted with this value.
 final class PatroniFolder {
     let path: String = "/tmp/pgbastion-patroni-\(UInt64.random(in: 0 ... .max))"
 
-    init() throws { try makeDirectories(path + "/data") }
-    deinit { TextFiles.removeTree(path) }
+    init() throws { try DurableFiles.makeDirectories(path + "/data") }
+    deinit { Files.removeTree(path) }
 
     @discardableResult
     func write(_ text: String, to name: String) throws -> String {
-        try TextFiles.write(text, to: "\(path)/\(name)")
+        try DurableFiles.replace(text, at: "\(path)/\(name)")
         return "\(path)/\(name)"
     }
 
@@ -173,7 +175,7 @@ final class PatroniFolder {
         let file = try folder.write(folder.configuration(more: "bootstrap: {dcs: {synchronous_mode: false}}"), to: "patroni.yml")
         try folder.write(#"{"synchronous_mode": true}"#, to: "data/patroni.dynamic.json")
         let result = try await run(["from": .string(file), "write": .bool(true)])
-        let written = try #require(TextFiles.read(folder.path + "/pgbastion.yaml"))
+        let written = try #require(Files.text(of: folder.path + "/pgbastion.yaml"))
         #expect(result.exitStatus == 0 && result.data["dynamic_source"] == "patroni.dynamic.json" && written.contains("mode: quorum"))
         #expect(!(result.text + result.data.description + written).contains("-secret"))
         #expect(Set(result.data.members?.map(\.name) ?? []) == Set(MigrationOperations.outputs))
@@ -185,11 +187,11 @@ final class PatroniFolder {
         var input: JSONValue = ["from": .string(file), "write": .bool(true)]
         for (option, refusal) in [("accept_unsupported", "unsupported keys"), ("force", "exists")] {
             let error = await #expect(throws: BastionError.self) { try await run(input) }
-            #expect(error?.message.contains(refusal) == true && TextFiles.read(own) == "mine")
+            #expect(error?.message.contains(refusal) == true && Files.text(of: own) == "mine")
             input.setMember(option, .bool(true))
         }
         #expect(try await run(input).exitStatus == 2)
-        #expect(TextFiles.read(own + ".old") == "mine" && TextFiles.read(own)?.contains("Pg_1.dc") == true)
+        #expect(Files.text(of: own + ".old") == "mine" && Files.text(of: own)?.contains("Pg_1.dc") == true)
     }
 
     @Test func `what Patroni's file leaves open must be given with --set`() async throws {

@@ -2,7 +2,7 @@ import ClusterModel
 import ConfigFiles
 import Testing
 
-@testable import Bastion
+@testable import PatroniMigration
 
 /// `patroni.yml` is read as PyYAML reads it.
 @Suite struct PatroniYAMLTests {

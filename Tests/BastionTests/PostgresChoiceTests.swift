@@ -2,9 +2,11 @@ import ClusterModel
 import ConfigFiles
 import FoundationEssentials
 import Glibc
+import Host
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import LocalSandbox
 
 /// Which PostgreSQL a new cluster gets.
 @Suite struct PostgresChoiceTests {
@@ -25,7 +27,7 @@ import Testing
         #expect(FoundingCheck.refusal(of: 14) == nil)
         let directory = "/tmp/pgbastion-test-\(getpid())-founding"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        defer { TextFiles.removeTree(directory) }
+        defer { Files.removeTree(directory) }
         let program = directory + "/postgres"
         try Data("#!/bin/sh\necho 'postgres (PostgreSQL) 13.23'\n".utf8).write(to: URL(filePath: program))
         #expect(chmod(program, 0o755) == 0)

@@ -2,13 +2,17 @@ import BackupArchive
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import Operations
 import RaftCore
 import RaftIO
 import Runbooks
 import Testing
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
+@testable import Recovery
+@testable import RunbookHost
 
 /// Refusals of `restore`, `raft recover` and `node reset` that need no other node, and the way back.
 @Suite struct RecoveryCommandsTests {
@@ -24,7 +28,7 @@ import Testing
     }
 
     private func store(_ fields: [(String, JSONValue)] = []) async throws {
-        let commands = OfflineCommands(
+        let commands = BackupCommands(
             configurationPath: folder.path("pgbastion.yaml"),
             connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
         _ = try await commands.run("backup.create", input: .record([("offline", .bool(true))] + fields), dryRun: false)
@@ -70,7 +74,7 @@ import Testing
         _ = try await entry.undo()
         #expect(folder.files() == first)
         await expect("not_found", 10) { try entry.planUndo() }
-        #expect(TextFiles.entries(folder.directory).filter { $0.hasPrefix("raft.undone-") }.count == 2)
+        #expect(Files.names(in: folder.directory).filter { $0.hasPrefix("raft.undone-") }.count == 2)
     }
 
     @Test func `archives are found where --dir says, for a restore as well as to look at`() async throws {
@@ -82,7 +86,7 @@ import Testing
         var options = RestoreInput(archive: "latest")
         options.dir = elsewhere
         let unpacked = try await entry.unpack(options, to: folder.path("look"))
-        #expect(unpacked.text.contains("every checksum verified") && TextFiles.entries(folder.path("look")).contains("manifest.json"))
+        #expect(unpacked.text.contains("every checksum verified") && Files.names(in: folder.path("look")).contains("manifest.json"))
     }
 
     @Test func `once the restored node has committed something nothing is undone (already_started)`() async throws {
@@ -112,7 +116,7 @@ import Testing
     @Test func `what is doubtful is warned of, and a restore without doubt is 0`() async throws {
         try await prepare()
         #expect(try await plan().warnings == ["this node has no PostgreSQL: it is a witness"])
-        let name = try #require(TextFiles.entries(folder.backups).first { $0.hasSuffix(".tar.gz") && $0 != "latest.tar.gz" })
+        let name = try #require(Files.names(in: folder.backups).first { $0.hasSuffix(".tar.gz") && $0 != "latest.tar.gz" })
         try await store()
         #expect(try await plan("\(folder.backups)/\(name)").warnings.contains { $0.contains("a newer valid backup") })
         let year = wallClockMilliseconds() + 365 * 86_400_000
@@ -124,9 +128,9 @@ import Testing
         #expect(try await plan { $0.assumeDead = true }.warnings.contains { $0.contains("--assume-dead") })
         try await store([("assume_committed", .bool(true))])
         #expect(try await plan().warnings.contains { $0.contains("assumed to be committed") })
-        let text = try #require(TextFiles.read(folder.path("pgbastion.yaml")))
-        try TextFiles.write(
-            text + "postgresql:\n  data_dir: \(folder.directory)/data\n  bin_dir: /usr/bin\n", to: folder.path("pgbastion.yaml"))
+        let text = try #require(Files.text(of: folder.path("pgbastion.yaml")))
+        try DurableFiles.replace(
+            text + "postgresql:\n  data_dir: \(folder.directory)/data\n  bin_dir: /usr/bin\n", at: folder.path("pgbastion.yaml"))
         try await store()
         let clean = try await entry.planRestore(RestoreInput(archive: "latest"))
         #expect(clean.result.exitStatus == 0 && clean.result.warnings.isEmpty, "\(clean.result.warnings)")
@@ -134,8 +138,8 @@ import Testing
 
     @Test func `a node that the archive does not know needs --as-new-node, a full disk is no_space`() async throws {
         try await prepare()
-        let text = try #require(TextFiles.read(folder.path("pgbastion.yaml")))
-        try TextFiles.write(text.replacing("name: node1", with: "name: nodex"), to: folder.path("pgbastion.yaml"))
+        let text = try #require(Files.text(of: folder.path("pgbastion.yaml")))
+        try DurableFiles.replace(text.replacing("name: node1", with: "name: nodex"), at: folder.path("pgbastion.yaml"))
         await expect("node_unknown", 3) { try await plan() }
         #expect(try await plan { $0.asNewNode = true }.movesTo != nil)
         let site = try site
@@ -153,7 +157,7 @@ import Testing
         #expect(pwrite(descriptor, junk, junk.count, 0) == junk.count)
         close(descriptor)
         await expect("corrupt", 9) { try await entry.recoverPlan(with: []) }
-        TextFiles.removeTree(folder.raft)
+        Files.removeTree(folder.raft)
         mkdir(folder.raft, 0o700)
         await expect("empty_state", 10) { try await entry.recoverPlan(with: []) }
     }
@@ -164,9 +168,9 @@ import Testing
         let before = folder.files()
         _ = try await entry.reset(ResetInput(override: ["only_voter"]))
         #expect(folder.files().isEmpty)
-        let kept = try #require(TextFiles.entries(folder.directory).first { $0.hasPrefix("raft.reset-") })
+        let kept = try #require(Files.names(in: folder.directory).first { $0.hasPrefix("raft.reset-") })
         let names = Set(before.keys.map { String($0.split(separator: "/").last ?? "") })
-        #expect(TextFiles.entries(folder.path(kept)).count >= names.count - 2)
+        #expect(Files.names(in: folder.path(kept)).count >= names.count - 2)
         let again = try await entry.reset(ResetInput())
         #expect(again.text.contains("nothing to do"), "\(again.text)")
     }
@@ -208,7 +212,7 @@ import Testing
 
     @Test func `a step that means an old archive hears nothing of newer ones`() async throws {
         try await prepare()
-        let name = try #require(TextFiles.entries(folder.backups).first { $0.hasSuffix(".tar.gz") && !$0.hasPrefix("latest") })
+        let name = try #require(Files.names(in: folder.backups).first { $0.hasSuffix(".tar.gz") && !$0.hasPrefix("latest") })
         try await store([("assume_committed", .bool(true))])
         let year = wallClockMilliseconds() + 365 * 86_400_000
         let warnings = try await plan("\(folder.backups)/\(name)", now: year) { $0.allowOlder = true }.warnings

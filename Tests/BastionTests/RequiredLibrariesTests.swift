@@ -1,7 +1,7 @@
 import ClusterModel
 import Testing
 
-@testable import Bastion
+@testable import NodeDaemon
 
 @Suite struct RequiredLibrariesTests {
     @Test func `the daemon's libraries load, and a missing one is named with its package`() throws {

@@ -3,7 +3,8 @@ import FailoverCore
 import NodeCore
 import Testing
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
 
 /// The audit log's hash chain across a backup and a restore.
 @Suite struct RestoredAuditTests {

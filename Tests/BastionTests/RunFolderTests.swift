@@ -1,12 +1,13 @@
 import ClusterModel
 import Glibc
+import Host
 import Operations
 import RaftIO
 import Runbooks
 import Synchronization
 import Testing
 
-@testable import Bastion
+@testable import RunbookHost
 
 @Suite struct RunFolderTests {
     private let folder = StoppedNode()

@@ -1,7 +1,8 @@
 import ClusterModel
+import Host
 import Testing
 
-@testable import Bastion
+@testable import Diagnostics
 
 /// What `doctor` is told of the runbooks of a node.
 @Suite struct RunbookFactsTests {
@@ -16,10 +17,10 @@ import Testing
             steps:
               - { id: quorum, assert: { that: { path: raft.has_quorum, equals: true } } }
             """
-        try TextFiles.write(good, to: folder.path("look.yaml"))
+        try DurableFiles.replace(good, at: folder.path("look.yaml"))
         let fine = RunbookFiles.facts(in: [folder.directory])
         #expect(fine.count == 1 && fine.errors.isEmpty, "\(fine)")
-        try TextFiles.write(good.replacing("assert", with: "asert"), to: folder.path("other.yaml"))
+        try DurableFiles.replace(good.replacing("assert", with: "asert"), at: folder.path("other.yaml"))
         let broken = RunbookFiles.facts(in: [folder.directory])
         #expect(broken.count == 2 && broken.errors.contains { $0.contains("other.yaml:5:") && $0.contains("asert") }, "\(broken)")
     }

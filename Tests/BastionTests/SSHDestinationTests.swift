@@ -1,7 +1,7 @@
 import ClusterModel
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
 
 @Suite struct SSHDestinationTests {
     @Test func `a node's own destination wins over the pattern, and the default is its address or else its name`() throws {

@@ -5,7 +5,8 @@ import Operations
 import Synchronization
 import Testing
 
-@testable import Bastion
+@testable import Diagnostics
+@testable import NodeDaemon
 
 /// The unit in `packaging/`, and what the daemon says to systemd.
 @Suite struct ShippedUnitTests {

@@ -1,10 +1,11 @@
 import BackupArchive
 import ClusterModel
 import Glibc
+import Host
 import Operations
 import Testing
 
-@testable import Bastion
+@testable import Diagnostics
 
 /// `support-bundle`: everything there is, and no secret.
 @Suite struct SupportBundleTests {
@@ -33,13 +34,13 @@ import Testing
         try #require(system("tar -xzf '\(path)' -C '\(folder)' --strip-components=1") == 0)
         var files: [String: String] = [:]
         func walk(_ inner: String) {
-            for name in TextFiles.entries(folder + inner) {
+            for name in Files.names(in: folder + inner) {
                 var status = stat()
                 guard lstat(folder + inner + "/" + name, &status) == 0 else { continue }
                 if status.st_mode & S_IFMT == S_IFDIR {
                     walk(inner + "/" + name)
                 } else {
-                    files[String((inner + "/" + name).dropFirst())] = TextFiles.read(folder + inner + "/" + name)
+                    files[String((inner + "/" + name).dropFirst())] = Files.text(of: folder + inner + "/" + name)
                 }
             }
         }
@@ -96,7 +97,7 @@ import Testing
 
     @Test func `a configuration file that is no YAML is left out, and the rest is there`() async throws {
         try site.make()
-        try TextFiles.write("api: [auth_token: \(Site.secrets[0])\n", to: site.directory + "/pgbastion.yaml")
+        try DurableFiles.replace("api: [auth_token: \(Site.secrets[0])\n", at: site.directory + "/pgbastion.yaml")
         let files = try unpack(try await bundle(connect: Self.down))
         #expect(files["config/pgbastion.yaml"] == nil && files["machine/doctor.json"] != nil)
         #expect(try manifest(files)["missing"]?.elements?.contains { $0["path"] == .string("config/pgbastion.yaml") } == true)
@@ -105,13 +106,13 @@ import Testing
 
     @Test func `what cannot be written ends with 74 and leaves nothing`() async throws {
         try site.make()
-        try TextFiles.write("mine", to: site.directory + "/there.tar.gz")
+        try DurableFiles.replace("mine", at: site.directory + "/there.tar.gz")
         for out in [site.directory + "/there.tar.gz", site.directory + "/no/such/place.tar.gz", "/proc/x.tar.gz"] {
             let error = await #expect(throws: BastionError.self) { try await bundle(out: out, connect: Self.down) }
             #expect(error?.code == .io && error?.code.exitStatus == 74, "\(out): \(error?.description ?? "")")
         }
-        #expect(TextFiles.read(site.directory + "/there.tar.gz") == "mine")
-        #expect(!TextFiles.entries(site.directory).contains { $0.contains(".partial") })
+        #expect(Files.text(of: site.directory + "/there.tar.gz") == "mine")
+        #expect(!Files.names(in: site.directory).contains { $0.contains(".partial") })
     }
 
     @Test func `an address that is none stops it`() async throws {
@@ -143,13 +144,13 @@ private final class Site: Sendable {
         directory = "/tmp/pgbastion-support-test-\(getpid())-\(UInt32.random(in: .min ... .max))"
         mkdir(directory, 0o700)
     }
-    deinit { TextFiles.removeTree(directory) }
+    deinit { Files.removeTree(directory) }
 
     func make() throws {
         for folder in ["/state", "/state/postgresql"] { mkdir(directory + folder, 0o700) }
-        try TextFiles.write(#"{"replicationPassword":"\#(Self.secrets[2])"}"#, to: directory + "/state/postgresql/secrets.json")
-        try TextFiles.write(Self.secrets[3] + "\n", to: directory + "/token")
-        try TextFiles.write(
+        try DurableFiles.replace(#"{"replicationPassword":"\#(Self.secrets[2])"}"#, at: directory + "/state/postgresql/secrets.json")
+        try DurableFiles.replace(Self.secrets[3] + "\n", at: directory + "/token")
+        try DurableFiles.replace(
             """
             # a comment stays, \(Self.secrets[2]) and \(Self.secrets[3]) leave
             node:
@@ -166,6 +167,6 @@ private final class Site: Sendable {
             backup:
               dir: \(directory)/backups
 
-            """, to: directory + "/pgbastion.yaml")
+            """, at: directory + "/pgbastion.yaml")
     }
 }

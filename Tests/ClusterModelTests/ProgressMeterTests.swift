@@ -7,11 +7,11 @@ import Testing
     ) -> ProcessSample? {
         let zeros: String = String(repeating: "0 ", count: 29)
         let files: [String: String] = [
-            "/proc/7/task/7/stat": "7 (post) gres) \(state) \(zeros)\(ignored) 0",
-            "/proc/7/task/7/io": "rchar: \(bytes / 2)\nwchar: \(bytes / 2)\nsyscr: 9\nread_bytes: 4096\n",
-            "/proc/7/task/7/schedstat": "1 1 \(slices)\n", "/proc/7/task/7/wchan": channel,
+            "stat": "7 (post) gres) \(state) \(zeros)\(ignored) 0",
+            "io": "rchar: \(bytes / 2)\nwchar: \(bytes / 2)\nsyscr: 9\nread_bytes: 4096\n",
+            "schedstat": "1 1 \(slices)\n", "wchan": channel,
         ]
-        return ProcessSample(pid: 7) { files[$0] ?? "" }
+        return ProcessSample { files[$0] ?? "" }
     }
 
     /// One verdict per second.
@@ -39,6 +39,6 @@ import Testing
     @Test func `the checkpointer is recognized by ignoring SIGTERM`() {
         #expect(sample(ignored: 16384 + 4096)?.ignoresTermination == true)
         #expect(sample(ignored: 4096)?.ignoresTermination == false)
-        #expect(ProcessSample(pid: 7, read: { _ in "" }) == nil)
+        #expect(ProcessSample(read: { _ in "" }) == nil)
     }
 }

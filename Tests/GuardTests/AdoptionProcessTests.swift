@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import Testing
 import Waiting
 

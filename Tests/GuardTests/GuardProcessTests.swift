@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import Testing
 import Waiting
 
@@ -56,7 +57,7 @@ import Waiting
         let script = "import mmap, os; memory = mmap.mmap(-1, 1 << 30, mmap.MAP_SHARED | mmap.MAP_POPULATE); os._exit(0)"
         let process = SpawnRequest(
             program: "/usr/bin/python3", arguments: ["-c", script], environment: [], directory: "/", logFile: "/dev/null"
-        ).withPointer { pgb_spawn($0) }
+        ).spawn()
         try #require(process > 0)
         // The link goes when the exit begins.
         #expect(Eventually.holdsBlocking(within: .seconds(60)) { access("/proc/\(process)/exe", F_OK) != 0 })

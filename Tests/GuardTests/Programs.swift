@@ -1,6 +1,7 @@
 import CLinux
 import ClusterModel
 import Glibc
+import Host
 import PostgresTestKit
 import Synchronization
 
@@ -72,7 +73,7 @@ enum Programs {
         }
         let pid = SpawnRequest(
             program: program, arguments: arguments, environment: environment, directory: "/", logFile: path
-        ).withPointer { pgb_spawn($0) }
+        ).spawn()
         var status: Int32 = 0
         guard pid > 0, waitpid(pid, &status, 0) == pid else {
             throw BastionError(.failed, "could not run \"\(program)\"")

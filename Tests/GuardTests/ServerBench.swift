@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import Synchronization
 import Testing
 import Waiting
@@ -121,7 +122,7 @@ final class ServerBench: Sendable {
         return SpawnRequest(
             program: command.program, arguments: command.arguments, environment: Programs.environment, directory: "/",
             logFile: "/dev/null"
-        ).withPointer { pgb_spawn($0) }
+        ).spawn()
     }
 
     /// Processes of this server that are alive now.

@@ -2,6 +2,7 @@ import AccessRules
 import AccessRulesKit
 import ClusterModel
 import Glibc
+import Host
 import PostgresTestKit
 import Testing
 import Waiting
@@ -48,26 +49,26 @@ struct AccessRuleTests {
                 try await primary.bootstrap()
                 let first: String = "local all all peer\nhost all all 10.0.9.0/24 md5\n"
                 _ = try await primary.install(first, version: 1)
-                #expect(try DurableFiles.read(file)?.contains("\nhost all all samehost md5\n") == true)
+                #expect(try Files.read(file)?.contains("\nhost all all samehost md5\n") == true)
 
-                try DurableFiles.write((try DurableFiles.read(file) ?? "") + "host all eve all reject\n", to: file)
+                try DurableFiles.write((try Files.read(file) ?? "") + "host all eve all reject\n", to: file)
                 try await primary.adapter.access.keep(TestNode.order(first, version: 1))
                 try await replica.adapter.access.keep(TestNode.order(first, version: 1))
                 try await replica.join(primary)
-                for node in nodes { #expect(try DurableFiles.read(node.input.dataDirectory + "/pg_hba.conf")?.contains("eve") == true) }
+                for node in nodes { #expect(try Files.read(node.input.dataDirectory + "/pg_hba.conf")?.contains("eve") == true) }
 
-                let before: String? = try DurableFiles.read(file)
+                let before: String? = try Files.read(file)
                 let error: BastionError? = await #expect(throws: BastionError.self) {
                     try await primary.adapter.access.keep(TestNode.order("host all all all ldap ldapserver=x\n", version: 2))
                 }
                 #expect(error?.message.hasPrefix("PostgreSQL rejects pg_hba.conf") == true)
-                #expect(try DurableFiles.read(file) == before)
+                #expect(try Files.read(file) == before)
                 #expect(await primary.adapter.facts().access?.problem == error?.message)
 
                 _ = try await primary.install(first, version: 3)
-                #expect(try DurableFiles.read(file)?.contains("eve") == false)
+                #expect(try Files.read(file)?.contains("eve") == false)
                 let copies: String = primary.input.ownDirectory + "/replaced-access-rules/"
-                #expect(try (DurableFiles.list(copies) ?? []).contains { try DurableFiles.read(copies + $0)?.contains("eve") == true })
+                #expect(try (Files.list(copies) ?? []).contains { try Files.read(copies + $0)?.contains("eve") == true })
                 #expect(await primary.adapter.facts().access?.problem == nil)
             }
         }
@@ -96,7 +97,7 @@ struct AccessRuleTests {
 
                 _ = try await replica.stopReceiver()
                 try await replica.adapter.access.adopt(rotated: PostgresSecrets(replicationPassword: "new3", rewindPassword: "new4"))
-                #expect(try DurableFiles.read(replica.input.passfile)?.contains("new") == false, "SE3")
+                #expect(try Files.read(replica.input.passfile)?.contains("new") == false, "SE3")
             }
         }
     }

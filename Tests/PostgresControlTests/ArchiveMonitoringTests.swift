@@ -1,6 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 import PostgresTestKit
 import Testing
 import Waiting

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import PostgresTestKit
 import Testing
 
@@ -33,8 +34,8 @@ struct DeletionTests {
         try DurableFiles.link(ours + "/link", to: theirs)
         #expect(throws: BastionError.self) { try TreeDeleter(input).delete(generated: theirs, reason: "wrong") }
         try TreeDeleter(input).delete(generated: ours, reason: "right")
-        #expect(DurableFiles.exists(theirs + "/inner") && !DurableFiles.exists(ours))
-        let lines = try DurableFiles.read(input.ownDirectory + "/deletions.log")?.split(separator: "\n")
+        #expect(Files.exists(theirs + "/inner") && !Files.exists(ours))
+        let lines = try Files.read(input.ownDirectory + "/deletions.log")?.split(separator: "\n")
         #expect(lines?.map { $0.drop { $0 != " " } } == [" \(ours): right"])
     }
 
@@ -49,8 +50,8 @@ struct DeletionTests {
         let expendable = try quarantine.admitDataDirectory()
         try makeData(input, wal: directory.file("wal"), segment: "third")
         #expect(try quarantine.deleteExpired(defaultRetentionDays: 7, minimumFreePercent: 101) == [expendable])
-        #expect(try DurableFiles.list(retained + "/pg_wal") == ["first"] && DurableFiles.list(directory.file("wal"))?.count == 2)
-        #expect(try quarantine.retainedWithinDataDirectory() == DurableFiles.linkTarget(retained + "/pg_wal"))
+        #expect(try Files.list(retained + "/pg_wal") == ["first"] && Files.list(directory.file("wal"))?.count == 2)
+        #expect(try quarantine.retainedWithinDataDirectory() == Paths.linkTarget(retained + "/pg_wal"))
         try quarantine.remember(keepSeconds: 60)
         #expect(try quarantine.keepSeconds(requested: nil, after: nil) == 60 && quarantine.keepSeconds(requested: 5, after: nil) == 5)
         try quarantine.endOrderedClone()
@@ -73,14 +74,14 @@ struct DeletionTests {
         try DurableFiles.move(try Quarantine(input).admitDataDirectory(), to: directory.file("keep"))
         try makeData(input, wal: wal, segment: "second")
         #expect(try Quarantine(input).deleteExpired(defaultRetentionDays: -1, minimumFreePercent: 101).isEmpty)
-        #expect(try DurableFiles.list(directory.file("keep/pg_wal")) == ["first"])
+        #expect(try Files.list(directory.file("keep/pg_wal")) == ["first"])
         #expect(try Quarantine(input).retainedWithinDataDirectory() != nil)
 
         try DurableFiles.move(input.dataDirectory, to: directory.file("broken"))
         let disk = OutsidePlace(name: "pg_wal", path: wal)
         for path in [input.dataDirectory, disk.aside("init")] { try DurableFiles.makeDirectory(path) }
         try disk.settle(disk.aside("init"), of: input.dataDirectory)
-        #expect(try DurableFiles.list(disk.aside("displaced")) == ["second"])
+        #expect(try Files.list(disk.aside("displaced")) == ["second"])
     }
 
     @Test func `a clone that cannot work changes nothing, and the dry run says what a clone deletes`() async {
@@ -89,7 +90,7 @@ struct DeletionTests {
                 let (primary, replica) = (nodes[0], nodes[1])
                 try await primary.bootstrap()
                 try await replica.join(primary)
-                let leftover = DurableFiles.resolved(replica.input.dataDirectory) + ".clone-0a1b2c3d"
+                let leftover = Paths.resolved(replica.input.dataDirectory) + ".clone-0a1b2c3d"
                 try DurableFiles.makeDirectory(leftover)
                 let steps = try await replica.adapter.planClone(source: primary.endpoint, slot: "node_2", keepOldSeconds: nil)
                 #expect(steps.count == 4 && steps[0].contains(leftover) && steps[1].contains("MiB with basebackup"), "\(steps)")
@@ -105,7 +106,7 @@ struct DeletionTests {
                 primary.server.stop()
                 #expect(await refusal().contains("the source is not ready"))
                 let after = await replica.adapter.facts()
-                #expect(after.unfinishedJob == nil && after.dataID == before && DurableFiles.exists(leftover))
+                #expect(after.unfinishedJob == nil && after.dataID == before && Files.exists(leftover))
             }
         }
     }
@@ -116,7 +117,7 @@ struct DeletionTests {
                 let (primary, replica) = (nodes[0], nodes[1])
                 let data = replica.input.dataDirectory
                 func append(_ line: String, to file: String) throws {
-                    try DurableFiles.write(try (DurableFiles.read(data + "/" + file) ?? "") + line + "\n", to: data + "/" + file)
+                    try DurableFiles.write(try (Files.read(data + "/" + file) ?? "") + line + "\n", to: data + "/" + file)
                 }
                 try await primary.bootstrap()
                 try DurableFiles.write("source\n", to: primary.input.dataDirectory + "/server.key")
@@ -134,13 +135,13 @@ struct DeletionTests {
                 try await replica.join(primary)
                 let caughtUp = await replica.catchesUp(with: primary)
                 #expect(caughtUp && replica.server.query("SHOW work_mem") == "77MB" && replica.server.query("SHOW temp_buffers") == "33MB")
-                #expect(try DurableFiles.read(data + "/server.key") == "own\n" && !DurableFiles.exists(replica.input.savedConfiguration))
+                #expect(try Files.read(data + "/server.key") == "own\n" && !Files.exists(replica.input.savedConfiguration))
 
                 replica.server.stop()
                 try append("work_mme = 1MB", to: "site/memory.conf")
                 try await replica.join(primary)
                 #expect(replica.server.query("SHOW work_mem") == primary.server.query("SHOW work_mem"))
-                #expect(try DurableFiles.read(data + "/server.key") == "own\n")
+                #expect(try Files.read(data + "/server.key") == "own\n")
             }
         }
     }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import PostgresTestKit
 import Secrecy
 import Testing
@@ -97,7 +98,7 @@ struct EncryptionTests {
                 // What the proxy tells clients follows at once, before our own settings do.
                 #expect(await node.adapter.facts().server?.encryption?.isForMembers == true)
                 let file = "\(node.input.dataDirectory)/postgresql.conf"
-                let text = try DurableFiles.read(file) ?? ""
+                let text = try Files.read(file) ?? ""
                 try DurableFiles.update("ssl = on\n" + text, at: file)
                 #expect(node.server.query("SELECT pg_reload_conf()") == "t")
                 #expect(await Eventually.holds { await node.adapter.facts().server?.encryption?.isForMembers == nil })

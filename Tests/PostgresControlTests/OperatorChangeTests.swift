@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import PostgresTestKit
 import Testing
 import Waiting
@@ -60,7 +61,7 @@ struct OperatorChangeTests {
                 #expect(await replica.catchesUp(with: primary))
 
                 let path: String = replica.input.dataDirectory + "/postgresql.conf"
-                let valid: String = try DurableFiles.read(path) ?? ""
+                let valid: String = try Files.read(path) ?? ""
                 try DurableFiles.write("work_mme = 64MB\n" + valid, to: path)
                 guard case .failed(let error) = await replica.adapter.perform(.stopReceiver(replica.settings())) else {
                     throw BastionError(.failed, "the replica pledged without a reload")

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import PostgresTestKit
 import Testing
 
@@ -37,8 +38,8 @@ import Testing
         try files.deleteOverride()
         #expect(try files.holdsStandbyNames && inForce() == "a")
         try files.releaseStandbyNames()
-        #expect(try DurableFiles.read(auto) == "work_mem = '9MB'\n")
-        #expect(try DurableFiles.read(base) == "port = 5432\n")
+        #expect(try Files.read(auto) == "work_mem = '9MB'\n")
+        #expect(try Files.read(base) == "port = 5432\n")
     }
 
     @Test func `a major upgrade is refused until the migration is finished`() throws {

@@ -5,6 +5,7 @@ import PostgresTestKit
 import Testing
 import Waiting
 
+@testable import Host
 @testable import PostgresControl
 
 /// Data directories that are laid out in another way than `initdb` leaves them.
@@ -31,9 +32,9 @@ struct PlacesTests {
         // A link stays one, and what it leads to is written.
         try DurableFiles.link(directory.file("link"), to: data + "/PG_VERSION")
         try DurableFiles.write("15\n", to: directory.file("link"))
-        #expect(DataDirectory.version(data)?.major == 15 && DurableFiles.linkTarget(directory.file("link")) != nil)
+        #expect(DataDirectory.version(data)?.major == 15 && Paths.linkTarget(directory.file("link")) != nil)
         try DurableFiles.link(directory.file("later"), to: "data/../not-yet")
-        #expect(DurableFiles.resolved(directory.file("later")) == DurableFiles.resolved(directory.path) + "/not-yet")
+        #expect(Paths.resolved(directory.file("later")) == Paths.resolved(directory.path) + "/not-yet")
     }
 
     @Test func `a directory that cannot be renamed is filled in place, and so are its disks`() async {
@@ -60,10 +61,10 @@ struct PlacesTests {
                     let caughtUp = await replica.catchesUp(with: primary)
                     #expect(caughtUp)
                 }
-                #expect(try DurableFiles.list(base + "/disk") == ["data"] && DurableFiles.list(base + "/fast") == ["wal"])
-                #expect(DurableFiles.linkTarget(replica.input.dataDirectory) == DurableFiles.resolved(base + "/disk/data"))
-                #expect(DurableFiles.linkTarget(base + "/disk/data/pg_wal") == DurableFiles.resolved(base + "/fast/wal"))
-                func old(_ path: String) throws -> [String] { try DurableFiles.list(path)?.filter { $0.hasPrefix(DataPlace.inner) } ?? [] }
+                #expect(try Files.list(base + "/disk") == ["data"] && Files.list(base + "/fast") == ["wal"])
+                #expect(Paths.linkTarget(replica.input.dataDirectory) == Paths.resolved(base + "/disk/data"))
+                #expect(Paths.linkTarget(base + "/disk/data/pg_wal") == Paths.resolved(base + "/fast/wal"))
+                func old(_ path: String) throws -> [String] { try Files.list(path)?.filter { $0.hasPrefix(DataPlace.inner) } ?? [] }
                 #expect(try old(base + "/disk/data").count == 2 && old(base + "/fast/wal").count == 2)
 
                 // A copy of this server has none of that.
@@ -91,11 +92,11 @@ struct PlacesTests {
                     _ = other.waitForExit()
                 }
                 for path in [data + "/postmaster.pid", "\(node.server.socketDirectory)/.s.PGSQL.\(node.server.port).lock"] {
-                    let text = try #require(try DurableFiles.read(path))
+                    let text = try #require(try Files.read(path))
                     let end = try #require(text.firstIndex(of: "\n"))
                     try DurableFiles.write("\(other.pid)" + text[end...], to: path)
                 }
-                let sleeps = await Eventually.holds { DurableFiles.linkTarget(program: other.pid)?.hasSuffix("sleep") == true }
+                let sleeps = await Eventually.holds { HostProcess(pid: other.pid).program?.hasSuffix("sleep") == true }
                 #expect(sleeps && !DataDirectory.hasPostmaster(data))
                 try await node.perform(.prepareStandby(node.settings()))
                 try await node.start()

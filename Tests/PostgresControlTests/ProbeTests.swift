@@ -3,6 +3,8 @@ import PostgresControl
 import PostgresTestKit
 import Testing
 
+@testable import LocalSandbox
+
 /// The client that scenarios, demo and measurements count losses with.
 @Suite(.serialized, .timeLimit(.minutes(2)))
 struct ProbeTests {

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import PostgresTestKit
 import Testing
 
@@ -49,12 +50,12 @@ import Testing
         let archive = try WALArchive(script: script, workDirectory: directory.path, dataDirectory: directory.path, environment: [:])
 
         try await archive.bridgeTimelineGaps(after: TimelineID(2))
-        #expect(try DurableFiles.list(directory.file("pg_wal"))?.sorted() == (3...18).map(name))
+        #expect(try Files.list(directory.file("pg_wal"))?.sorted() == (3...18).map(name))
         let shell = ProgramRunner(binDirectory: "/bin", workingDirectory: directory.path)
         for (number, isFound): (UInt32, Bool) in [(19, true), (20, false)] {
             let call = ArchiveCommand.expanded(archive.command, path: "copy", file: name(number))
             #expect(try await shell.run("sh", ["-c", call + "; echo $?"]).value == (isFound ? "0" : "1"))
-            #expect(DurableFiles.exists(directory.file("copy")) == isFound)
+            #expect(Files.exists(directory.file("copy")) == isFound)
         }
     }
 
@@ -119,6 +120,6 @@ import Testing
             try DurableFiles.makeDirectory(directory.file(name))
         }
         let place = DataPlace(directory.file("data"))
-        #expect(try (place.unfinishedCopies() + place.quarantined()).map(DurableFiles.name(of:)) == ours)
+        #expect(try (place.unfinishedCopies() + place.quarantined()).map(Paths.name(of:)) == ours)
     }
 }

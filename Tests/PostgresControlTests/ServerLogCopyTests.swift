@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import PostgresTestKit
 import Testing
 
@@ -14,15 +15,15 @@ import Testing
         try DurableFiles.write(String(repeating: "x", count: 4 << 20) + "PANIC", to: log + "/9.log", lasting: false)
 
         try ServerLogCopy.save(from: log, to: saved, freeBytes: 1 << 40)
-        #expect(try DurableFiles.list(saved) == (2...9).map { "\($0).log" })
-        #expect(try DurableFiles.read(saved + "/2.log") == "day 2")
-        let end = try #require(try DurableFiles.readBytes(saved + "/9.log"))
+        #expect(try Files.list(saved) == (2...9).map { "\($0).log" })
+        #expect(try Files.read(saved + "/2.log") == "day 2")
+        let end = try #require(try Files.readBytes(saved + "/9.log"))
         #expect(end.count == 4_194_304)
         #expect(Array(end.suffix(5)) == Array("PANIC".utf8))
 
         let small = directory.file("small")
         try ServerLogCopy.save(from: log, to: small, freeBytes: 50)
-        #expect(try DurableFiles.list(small) == ["9.log"])
-        #expect(try DurableFiles.read(small + "/9.log") == "PANIC")
+        #expect(try Files.list(small) == ["9.log"])
+        #expect(try Files.read(small + "/9.log") == "PANIC")
     }
 }

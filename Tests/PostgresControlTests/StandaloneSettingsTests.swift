@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import PostgresTestKit
 import Testing
 
@@ -41,7 +42,7 @@ struct StandaloneSettingsTests {
         let input: PostgresSettingsInput = try input(in: directory)
         let layout = ConfigurationLayout(input, major: 15)
         let settings = StandaloneSettings(input: input, layout: layout)
-        func value(_ name: String) throws -> String? { SettingsFile.value(of: name, in: try DurableFiles.read(input.standaloneFile) ?? "") }
+        func value(_ name: String) throws -> String? { SettingsText(try Files.read(input.standaloneFile) ?? "").value(of: name) }
         try DurableFiles.write("port = 1\r\nmax_wal_senders = 40\r\n", to: layout.configFile, lasting: false)
         let started: String = #"/bin/postgres "-c" "max_connections=300" "-c" "max_worker_processes=8""#
         try DurableFiles.write(started + "\n", to: input.dataDirectory + "/postmaster.opts", lasting: false)
@@ -56,7 +57,7 @@ struct StandaloneSettingsTests {
         // Stale values are worse than none.
         try DurableFiles.write("damaged", to: input.adoptedFile, lasting: false)
         try settings.updateOrDelete()
-        #expect(!DurableFiles.exists(input.standaloneFile))
+        #expect(!Files.exists(input.standaloneFile))
     }
 
     @Test(arguments: ["work_mem = 1MB\n", "work_mem = 1MB\r\nport = 1\r\n"])
@@ -72,7 +73,7 @@ struct StandaloneSettingsTests {
             try DurableFiles.write(own + "include '/elsewhere/pgbastion.conf' \(Self.mark)\n", to: config, lasting: false)
             for _ in 0..<2 { try IncludeLines(input: input, configFile: config).write() }
             let lines: [String] = [standalone, input.settingsFile].map { "include_if_exists '\($0)' \(Self.mark)\n" }
-            #expect(try DurableFiles.read(config) == own + lines.joined())
+            #expect(try Files.read(config) == own + lines.joined())
         }
     }
 
@@ -82,11 +83,11 @@ struct StandaloneSettingsTests {
                 let node = nodes[0]
                 try await node.bootstrap()
                 try await node.perform(.applySettings(node.settings(parameters: ["work_mem": "9MB", "temp_buffers": "9MB"])))
-                #expect(try DurableFiles.read(node.input.standaloneFile)?.contains("temp_buffers = '9MB'") == true)
+                #expect(try Files.read(node.input.standaloneFile)?.contains("temp_buffers = '9MB'") == true)
                 try await node.perform(.applySettings(node.settings(parameters: ["work_mem": "9MB"])))
                 #expect(node.server.query("SHOW temp_buffers") == "8MB")
 
-                let settings: String = try DurableFiles.read(node.input.settingsFile) ?? ""
+                let settings: String = try Files.read(node.input.settingsFile) ?? ""
                 try DurableFiles.remove(node.input.settingsFile)
                 try await node.perform(.ensureSlots(keep: [], drop: []))
                 #expect(node.server.query("SELECT count(*) FROM pg_file_settings WHERE applied") == "0")
@@ -103,7 +104,7 @@ struct StandaloneSettingsTests {
                     try DurableFiles.write(text, to: lines.configFile, mode: 0o400)
                     chmod(folder, 0o500)
                     if text.hasPrefix("include") { try lines.write() } else { #expect(throws: BastionError.self) { try lines.write() } }
-                    #expect(try DurableFiles.read(lines.configFile) == text)
+                    #expect(try Files.read(lines.configFile) == text)
                 }
             }
         }

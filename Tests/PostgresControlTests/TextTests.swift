@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 import PostgresTestKit
 import Testing
 
@@ -85,7 +86,7 @@ struct TextTests {
         for members in [["10.0.0.9"], ["10.0.0.1", "fd00::1", "db2.example"]] {
             try LocalConfiguration(input: input, layout: layout, members: members).apply()
         }
-        let conf = try DurableFiles.read(layout.configFile)
+        let conf = try Files.read(layout.configFile)
         #expect(
             conf == """
                 work_mem = 1MB
@@ -93,7 +94,7 @@ struct TextTests {
                 include '\(directory.path)/state''s/postgresql/pgbastion.conf' # pgbastion: keep this line last
 
                 """)
-        let hba = try #require(try DurableFiles.read(layout.hbaFile))
+        let hba = try #require(try Files.read(layout.hbaFile))
         #expect(hba.hasSuffix("# pgbastion: end\nlocal all all trust\n"))
         #expect(hba.contains("host replication \"replicator\" samehost scram-sha-256"))
         #expect(hba.contains(" 10.0.0.1/32 ") && hba.contains(" fd00::1/128 ") && hba.contains(" db2.example "))
@@ -102,8 +103,10 @@ struct TextTests {
 
     @Test func `managed names are found in and removed from postgresql auto conf`() {
         let text = "# Do not edit\nwork_mem = '1MB'\nprimary_conninfo = 'host=a'\n"
-        #expect(AutoConfiguration.overridden(text, managed: ["primary_conninfo", "x"]) == ["primary_conninfo"])
-        #expect(AutoConfiguration.removing(["primary_conninfo"], from: text) == "# Do not edit\nwork_mem = '1MB'\n")
+        var settings = SettingsText(text)
+        #expect(settings.names.intersection(["primary_conninfo", "x"]) == ["primary_conninfo"])
+        settings.delete(settings: ["primary_conninfo"])
+        #expect(settings.bytes == Array("# Do not edit\nwork_mem = '1MB'\n".utf8))
     }
 
     @Test func `places outside the data directory are named once for each clone`() {

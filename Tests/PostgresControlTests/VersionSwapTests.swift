@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 import PostgresTestKit
 import Testing
 
@@ -37,11 +38,11 @@ import Testing
 
     private func expectOnly(major: Int) throws {
         for file in ["PG_VERSION", "global/pg_control", "pg_wal/segment", "pg_tblspc/7/PG_\(major)_1/table"] {
-            #expect(try DurableFiles.read(input.dataDirectory + "/" + file) == "\(major)", "\(file)")
+            #expect(try Files.read(input.dataDirectory + "/" + file) == "\(major)", "\(file)")
         }
-        #expect(try DurableFiles.list(directory.path) == ["data", "space", "state", "wal"])
-        #expect(try DurableFiles.list(directory.file("space")) == ["PG_\(major)_1"])
-        #expect(try DurableFiles.list(directory.file("wal")) == ["segment"])
+        #expect(try Files.list(directory.path) == ["data", "space", "state", "wal"])
+        #expect(try Files.list(directory.file("space")) == ["PG_\(major)_1"])
+        #expect(try Files.list(directory.file("wal")) == ["segment"])
     }
 
     @Test func `AG27 each rename of an upgrade can be repeated, and the old files stay until they are deleted`() throws {
@@ -49,7 +50,7 @@ import Testing
         let swap: VersionSwap = try makeSwap()
         for _ in 0..<2 { try swap.putAside(as: .old) }
         for _ in 0..<2 { try swap.installNew() }
-        #expect(try DurableFiles.list(swap.directory(.old) + "/global") == ["pg_control.old"])
+        #expect(try Files.list(swap.directory(.old) + "/global") == ["pg_control.old"])
         try swap.deleteOld()
         try expectOnly(major: 18)
     }
@@ -82,7 +83,7 @@ import Testing
         try swap.putAside(as: .old)
         try swap.installNew()
         try swap.deleteNew()
-        #expect(try DurableFiles.read(input.dataDirectory + "/pg_tblspc/7/PG_18_1/table") == "18")
+        #expect(try Files.read(input.dataDirectory + "/pg_tblspc/7/PG_18_1/table") == "18")
     }
 
     @Test(arguments: [

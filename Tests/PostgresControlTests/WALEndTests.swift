@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import PostgresTestKit
 import Testing
 
@@ -11,7 +12,7 @@ struct WALEndTests {
     /// Kills the server and leaves its WAL as a full disk would: there is no segment after the one that has `position`.
     private static func inspect(_ node: TestNode, deletingSegmentsAfter position: LSN) async throws -> LSN {
         node.server.kill()
-        for name in try DurableFiles.list(node.input.walDirectory) ?? [] {
+        for name in try Files.list(node.input.walDirectory) ?? [] {
             guard let segment = WALSegment(name: name, segmentBytes: segmentBytes), segment.number > position.rawValue / segmentBytes
             else { continue }
             try DurableFiles.remove(node.input.walDirectory + "/" + name)

@@ -1,6 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 import RaftCore
 import Testing
 
@@ -29,7 +30,7 @@ import Testing
     }
 
     private static func delete(path: String) throws(BastionError) {
-        guard DurableFile.exists(path) else { return }
+        guard Files.isReachable(path) else { return }
         do { try FileManager.default.removeItem(atPath: path) } catch { throw BastionError(.io, "\(error)") }
     }
 
@@ -37,7 +38,7 @@ import Testing
         let link = directory.path + "/link"
         #expect(symlink(directory.path + "/unmounted/raft", link) == 0)
         for path in [raft, link] { #expect(throws: BastionError.self) { try StagedDirectory.makeEmpty(path, owner: nil) } }
-        #expect(try DurableTree.kind(link) == S_IFLNK && !DurableFile.names(in: raft).isEmpty)
+        #expect(try FileStatus(ofEntry: link)?.kind == .link && !StoreFiles.names(in: raft).isEmpty)
     }
 
     @Test func `a staged directory starts as the only voter, behind its snapshot, in term 1 without a vote`() throws {
@@ -196,21 +197,21 @@ import Testing
     }
 
     @Test func `looking leaves nothing behind`() throws {
-        let before = try DurableFile.names(in: directory.path)
+        let before = try StoreFiles.names(in: directory.path)
         try DirectoryHold.requireFree(raft)
         _ = try RaftLogStore.storedIdentity(in: raft)
-        #expect(try DurableFile.names(in: directory.path) == before)
+        #expect(try StoreFiles.names(in: directory.path) == before)
     }
 
     /// Every file below a directory with its bytes.
     private func fingerprint(_ path: String, only names: [String]? = nil) throws -> [String: [UInt8]] {
         var found: [String: [UInt8]] = [:]
-        for name in try names ?? DurableFile.names(in: path) {
+        for name in try names ?? StoreFiles.names(in: path) {
             let inner = "\(path)/\(name)"
             if DurableTree.isDirectory(inner) {
                 for (below, bytes) in try fingerprint(inner) { found["\(name)/\(below)"] = bytes }
             } else {
-                found[name] = try DurableFile.read(inner, limit: .max) ?? []
+                found[name] = try StoreFiles.read(inner, limit: .max) ?? []
             }
         }
         return found

@@ -1,6 +1,7 @@
 import CLinux
 import ClusterModel
 import Glibc
+import Host
 import Testing
 
 @testable import RaftIO
@@ -25,17 +26,17 @@ import Testing
         var status = stat()
         #expect(stat(path, &status) == 0 && status.st_mode & 0o777 == 0o640 && status.st_size == 3_000_000)
         unlink(leftover)
-        #expect(try DurableFile.names(in: temporary.path) == ["state"])
+        #expect(try StoreFiles.names(in: temporary.path) == ["state"])
     }
 
     @Test func `what cannot be replaced stays alone`() throws {
-        try DurableFile.createDirectory(path)
-        try DurableFile.write([1], to: "\(path)/inner")
+        try StoreFiles.createDirectory(path)
+        try StoreFiles.recreate([1], at: "\(path)/inner")
         #expect([EISDIR, ENOTEMPTY, EEXIST].contains(DurableFileTests.replace(path, [1])))
         #expect(DurableFileTests.replace("\(temporary.path)/missing/state", [1]) == ENOENT)
-        #expect(pgb_write_new("\(path)/inner", [2], 1, 0o600) == -1 && errno == EEXIST)
-        #expect(try DurableFile.names(in: temporary.path) == ["state"])
-        #expect(try DurableFile.read("\(path)/inner", limit: 9) == [1])
+        #expect(OpenFile(creating: "\(path)/inner") == nil && errno == EEXIST)
+        #expect(try StoreFiles.names(in: temporary.path) == ["state"])
+        #expect(try StoreFiles.read("\(path)/inner", limit: 9) == [1])
     }
 
     @Test func `of writers at the same time one wins, and none fails`() async throws {
@@ -45,9 +46,9 @@ import Testing
             return await group.reduce(into: []) { $0.append($1) }
         }
         #expect(errors == Array(repeating: 0, count: 32))
-        let bytes = try #require(try DurableFile.read(path, limit: 1 << 20))
+        let bytes = try #require(try StoreFiles.read(path, limit: 1 << 20))
         #expect(bytes.count == 10_000 && Set(bytes).count == 1)
-        #expect(try DurableFile.names(in: temporary.path) == ["state"])
+        #expect(try StoreFiles.names(in: temporary.path) == ["state"])
     }
 
     @Test(.enabled(if: geteuid() == 0)) func `what root writes belongs to the owner of the directory`() throws {
@@ -59,16 +60,16 @@ import Testing
 
     @Test(.enabled(if: geteuid() == 0)) func `on a full disk the old file stays and the new one leaves nothing`() throws {
         let disk = "\(temporary.path)/disk"
-        try DurableFile.createDirectory(disk)
+        try StoreFiles.createDirectory(disk)
         // A container may forbid it even to root; the test is then reported as cancelled.
         if mount("tmpfs", disk, "tmpfs", 0, "size=64k") != 0 { try Test.cancel("mounting a tmpfs is not permitted here") }
         defer { umount2(disk, Int32(MNT_DETACH)) }
         let large = [UInt8](repeating: 9, count: 200_000)
         #expect(DurableFileTests.replace("\(disk)/state", [1, 2, 3]) == 0)
         #expect(DurableFileTests.replace("\(disk)/state", large) == ENOSPC)
-        let error = #expect(throws: BastionError.self) { try DurableFile.write(large, to: "\(disk)/other") }
+        let error = #expect(throws: BastionError.self) { try StoreFiles.recreate(large, at: "\(disk)/other") }
         #expect(error?.code == .unavailable)
-        #expect(try DurableFile.names(in: disk) == ["state"])
-        #expect(try DurableFile.read("\(disk)/state", limit: 9) == [1, 2, 3])
+        #expect(try StoreFiles.names(in: disk) == ["state"])
+        #expect(try StoreFiles.read("\(disk)/state", limit: 9) == [1, 2, 3])
     }
 }

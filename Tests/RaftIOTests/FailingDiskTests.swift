@@ -1,6 +1,7 @@
 import CSQLite
 import ClusterModel
 import Glibc
+import Host
 import RaftCore
 import Synchronization
 import Testing
@@ -36,7 +37,7 @@ import Testing
         try temporary.copy("raft", to: "after")
         for part in neverWritten {
             let file = "\(temporary.path)/after/\(part.name)"
-            var bytes = try DurableFile.read(file, limit: .max) ?? []
+            var bytes = try StoreFiles.read(file, limit: .max) ?? []
             // What was written anew reached the disk; the rest is a hole.
             guard bytes.count >= part.range.upperBound, Array(bytes[part.range]) == part.bytes else { continue }
             for at in part.range { bytes[at] = 0 }
@@ -77,14 +78,14 @@ import Testing
         let batch = [PersistBatch(number: 1, hardState: HardState(term: Term(1)), entries: entries(1...5))]
         let error = #expect(throws: BastionError.self) { try store.persist(batch) }
         #expect(error?.code == .unavailable)
-        #expect(!DurableFile.exists("\(path)/reserve"))
+        #expect(!Files.isReachable("\(path)/reserve"))
         overQuota.withLock { $0 = nil }
         try store.persist(batch)
         #expect(try store.load().entries == entries(1...5))
     }
 
     private func content(_ name: String) throws -> [UInt8] {
-        try #require(try DurableFile.read("\(path)/\(name)", limit: .max))
+        try #require(try StoreFiles.read("\(path)/\(name)", limit: .max))
     }
 }
 

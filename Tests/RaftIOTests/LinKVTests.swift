@@ -209,7 +209,7 @@ final class LossySwitch {
             try net.step()
             if request > 60_000 { break }
         }
-        #expect(try DurableFile.names(in: "\(net.temporary.path)/\(leader)/snapshots").isEmpty == false)
+        #expect(try StoreFiles.names(in: "\(net.temporary.path)/\(leader)/snapshots").isEmpty == false)
         net.isolated = []
         var steps = 0
         while net.nodes[away]?.node.snapshot == nil && steps < 500 {

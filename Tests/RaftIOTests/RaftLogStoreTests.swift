@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import RaftCore
 import Testing
 
@@ -120,12 +121,12 @@ import Testing
         let store = try RaftLogStore.open(directory: path)
         #expect(store.statistics.reserveHeld)
         try store.persist([PersistBatch(number: 1, hardState: HardState(term: Term(1)), entries: entries(1...2))])
-        for name in try DurableFile.names(in: path) {
+        for name in try StoreFiles.names(in: path) {
             var status = stat()
             #expect(stat("\(path)/\(name)", &status) == 0)
             #expect(status.st_mode & 0o077 == 0, "\(name) is open to others")
         }
-        #expect(try DurableFile.size("\(path)/reserve") == SpaceReserve.bytes)
+        #expect(try StoreFiles.size("\(path)/reserve") == SpaceReserve.bytes)
     }
 
     @Test func `an idle store writes nothing`() throws {
@@ -141,12 +142,12 @@ import Testing
     @Test func `a clean stop leaves nothing in the write-ahead logs`() throws {
         let store = try RaftLogStore.open(directory: path)
         try store.persist([PersistBatch(number: 1, hardState: HardState(term: Term(1)), entries: entries(1...2))])
-        #expect(try DurableFile.size("\(path)/raft.db-wal") > 0)
+        #expect(try StoreFiles.size("\(path)/raft.db-wal") > 0)
         try store.close()
         #expect(try RaftLogStore.inspect(directory: path).lastIndex == LogIndex(2))
         #expect(throws: BastionError.self) { try store.compact(before: LogIndex(2)) }
-        #expect(try DurableFile.size("\(path)/raft.db-wal") == 0)
-        #expect(try DurableFile.size("\(path)/stable.db-wal") == 0)
+        #expect(try StoreFiles.size("\(path)/raft.db-wal") == 0)
+        #expect(try StoreFiles.size("\(path)/stable.db-wal") == 0)
     }
 
     @Test func `a gap in the entries stops the process`() async {
@@ -160,7 +161,7 @@ import Testing
     @Test func `an unopened directory has nothing to inspect`() throws {
         let error = #expect(throws: BastionError.self) { try RaftLogStore.inspect(directory: "\(temporary.path)/none") }
         #expect(error?.code == .notFound)
-        #expect(!DurableFile.exists("\(temporary.path)/none"))
+        #expect(!Files.isReachable("\(temporary.path)/none"))
     }
 
     private func reopened() throws -> DurableState {
@@ -170,7 +171,7 @@ import Testing
 
     private func modificationTimes() throws -> [String: Int] {
         var times: [String: Int] = [:]
-        for name in try DurableFile.names(in: path) {
+        for name in try StoreFiles.names(in: path) {
             var status = stat()
             guard stat("\(path)/\(name)", &status) == 0 else { continue }
             times[name] = status.st_mtim.tv_sec * 1_000_000_000 + status.st_mtim.tv_nsec

@@ -23,7 +23,7 @@ import Testing
     @Test func `only the retained number of snapshots stays, and the log behind the oldest`() throws {
         let store = try filled(30)
         for index in [5, 10, 15] as [UInt64] { try store.saveSnapshot(snapshot(index)) }
-        #expect(try DurableFile.names(in: "\(path)/snapshots") == ["1-10", "1-15"])
+        #expect(try StoreFiles.names(in: "\(path)/snapshots") == ["1-10", "1-15"])
         try store.compact(before: LogIndex(15))
         #expect(store.statistics.firstIndex == LogIndex(11))
         #expect(try reopened().state.entries == entries(16...30))
@@ -55,7 +55,7 @@ import Testing
                 entries: entries(51...52, term: 7))
         ])
         #expect(store.statistics.firstIndex == LogIndex(51))
-        #expect(try DurableFile.names(in: "\(path)/snapshots") == ["6-50"])
+        #expect(try StoreFiles.names(in: "\(path)/snapshots") == ["6-50"])
         let state = try reopened().state
         #expect(state.snapshot == snapshot(50, term: 6))
         #expect(state.entries == entries(51...52, term: 7))
@@ -83,7 +83,7 @@ import Testing
         let store = try filled(10)
         try store.saveSnapshot(snapshot(4))
         withExtendedLifetime(store) {}
-        try DurableFile.createDirectory("\(path)/snapshots/.tmp-1-9")
+        try StoreFiles.createDirectory("\(path)/snapshots/.tmp-1-9")
         try plainWrite([1, 2, 3], to: "\(path)/snapshots/.tmp-1-9/state")
         #expect(try reopened().state.snapshot == snapshot(4))
     }
@@ -130,7 +130,7 @@ import Testing
 }
 
 func flip(_ path: String, bit: Int) throws {
-    var bytes = try DurableFile.read(path, limit: .max) ?? []
+    var bytes = try StoreFiles.read(path, limit: .max) ?? []
     bytes[bit / 8] ^= 1 << UInt8(bit % 8)
     try plainWrite(bytes, to: path)
 }

@@ -47,7 +47,7 @@ import Testing
     @Test(arguments: ["raft.db", "stable.db", "raft.db-wal", "stable.db-wal"])
     func `a file cut anywhere is found`(name: String) throws {
         try make("original", closed: false)
-        let bytes = try #require(try DurableFile.read("\(temporary.path)/original/\(name)", limit: .max))
+        let bytes = try #require(try StoreFiles.read("\(temporary.path)/original/\(name)", limit: .max))
         for part in 0..<12 {
             try fresh()
             try plainWrite(Array(bytes[..<(bytes.count * part / 12)]), to: "\(temporary.path)/raft/\(name)")
@@ -60,7 +60,7 @@ import Testing
     @Test(arguments: ["raft.db", "stable.db", "raft.db-wal", "stable.db-wal", "commits"], [true, false])
     func `no flipped bit and no zeroed sector changes what is read`(name: String, closed: Bool) throws {
         try make("original", closed: closed)
-        let bytes = try #require(try DurableFile.read("\(temporary.path)/original/\(name)", limit: .max))
+        let bytes = try #require(try StoreFiles.read("\(temporary.path)/original/\(name)", limit: .max))
         guard !bytes.isEmpty else { return }
         var generator = SeededGenerator(seed: 11)
         for round in 0..<60 {
@@ -82,7 +82,7 @@ import Testing
         try make("old", closed: true)
         try temporary.copy("old", to: "raft")
         for _ in 0..<2 { try RaftLogStore.open(directory: "\(temporary.path)/raft").close() }
-        let old = try #require(try DurableFile.read("\(temporary.path)/old/raft.db", limit: .max))
+        let old = try #require(try StoreFiles.read("\(temporary.path)/old/raft.db", limit: .max))
         try plainWrite(old, to: "\(temporary.path)/raft/raft.db")
         try expectCorrupt("raft")
     }
@@ -161,7 +161,7 @@ import Testing
     private func contents(_ name: String) throws -> [String: [UInt8]] {
         var all: [String: [UInt8]] = [:]
         for file in ["raft.db", "stable.db", "raft.db-wal", "stable.db-wal", "commits"] {
-            let bytes = try DurableFile.read("\(temporary.path)/\(name)/\(file)", limit: .max)
+            let bytes = try StoreFiles.read("\(temporary.path)/\(name)/\(file)", limit: .max)
             if let bytes, !bytes.isEmpty { all[file] = bytes }
         }
         return all

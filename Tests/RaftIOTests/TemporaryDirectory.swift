@@ -23,18 +23,18 @@ final class TemporaryDirectory {
 
     private func copyTree(_ from: String, _ to: String) throws {
         guard isDirectory(from) else {
-            try plainWrite(try DurableFile.read(from, limit: .max) ?? [], to: to)
+            try plainWrite(try StoreFiles.read(from, limit: .max) ?? [], to: to)
             return
         }
-        try DurableFile.createDirectory(to)
-        for name in try DurableFile.names(in: from) where name != "reserve" {
+        try StoreFiles.createDirectory(to)
+        for name in try StoreFiles.names(in: from) where name != "reserve" {
             try copyTree("\(from)/\(name)", "\(to)/\(name)")
         }
     }
 
     func remove(_ path: String) {
         if isDirectory(path) {
-            do { for name in try DurableFile.names(in: path) { remove("\(path)/\(name)") } } catch {}
+            do { for name in try StoreFiles.names(in: path) { remove("\(path)/\(name)") } } catch {}
             rmdir(path)
         } else {
             unlink(path)

@@ -114,7 +114,7 @@ struct TestCertificates {
             openssl ca -batch -config ca.cnf -cert ca.crt -keyfile ca.key -in expired.csr -out expired.crt -notext \\
               -startdate 20200101000000Z -enddate 20200102000000Z -extfile expired.ext
             """
-        try DurableFile.write(Array(script.utf8), to: "\(temporary.path)/make.sh")
+        try StoreFiles.recreate(Array(script.utf8), at: "\(temporary.path)/make.sh")
         guard run("/bin/sh", "\(temporary.path)/make.sh", temporary.path) == 0 else {
             throw BastionError(.internal, "openssl could not make the test certificates")
         }

@@ -1,8 +1,10 @@
 import ClusterModel
+import Host
 import PostgresControl
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// A cluster of its own: a rotation changes secrets that other scenarios know.
@@ -41,8 +43,8 @@ extension ScenarioTests {
                 try await sandbox.wait("encrypted replication", seconds: 60) {
                     ClientProgram.run("audit list --all -n 1000", on: scene.primary, of: sandbox).output.contains("by TLS only")
                 }
-                let authority: String? = TextFiles.read(state + "/certificates/authority.crt")
-                let password: Substring? = TextFiles.read(state + "/postgresql/passfile-jobs")?.split(whereSeparator: { ":\n".contains($0) }
+                let authority: String? = Files.text(of: state + "/certificates/authority.crt")
+                let password: Substring? = Files.text(of: state + "/postgresql/passfile-jobs")?.split(whereSeparator: { ":\n".contains($0) }
                 ).last
                 let old: String =
                     "host=127.0.0.1 port=\(scene.primary.postgresPort) dbname=postgres user=pgbastion_rewind password=\(password ?? "")"
@@ -53,7 +55,7 @@ extension ScenarioTests {
                 try hold(rotated.status == 0 && rotated.output.contains("is finished"), "\(rotated)")
                 #expect(throws: (any Error).self) { try SimpleQuery.column("SELECT 1", on: old) }
                 try await sandbox.wait("the end of the old CA", seconds: 10) {
-                    TextFiles.read(state + "/certificates/authority.crt")?.contains(authority ?? "") == false
+                    Files.text(of: state + "/certificates/authority.crt")?.contains(authority ?? "") == false
                 }
                 let file: String = sandbox.layout.configuration(scene.primary)
                 let configuration: String = Shell.text(file)

@@ -1,9 +1,10 @@
-import Bastion
 import FoundationEssentials
 import Glibc
 import PostgresControl
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// pgbastion is put over a PostgreSQL that was there before, in Debian's layout (AG5, AG17, P01).

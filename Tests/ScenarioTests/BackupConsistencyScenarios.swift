@@ -1,5 +1,4 @@
 import BackupArchive
-import Bastion
 import ClusterModel
 import FoundationEssentials
 import Glibc
@@ -7,6 +6,8 @@ import HTTPAPI
 import Operations
 import Synchronization
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.Backups {
     @Test func `a node whose state was altered by hand makes backup exit 9 and raises the metric (B2)`() async throws {

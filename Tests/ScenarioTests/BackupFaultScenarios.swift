@@ -1,6 +1,7 @@
-import Bastion
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.Backups {
     @Test(arguments: [FaultInjection.Kind.once, .full])

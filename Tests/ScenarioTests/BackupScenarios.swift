@@ -1,8 +1,11 @@
-import Bastion
 import ClusterModel
 import Glibc
 import Operations
 import Testing
+
+@testable import Backups
+@testable import LocalNode
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// P09, P11 to P14, and B1 to B14, on a real cluster.
@@ -132,7 +135,7 @@ extension ScenarioTests.Backups {
                     var options = ConnectionOptions()
                     (options.configurationPath, options.isConfigurationGiven) = (file, true)
                     let invoker = try ClientConnection.invoker(options)
-                    var dying = OfflineCommands(configurationPath: file, connect: { () throws(BastionError) in invoker }, note: { _ in })
+                    var dying = BackupCommands(configurationPath: file, connect: { () throws(BastionError) in invoker }, note: { _ in })
                     dying.passed = { if $0.name == step { kill(getpid(), SIGKILL) } }
                     _ = try await dying.run("backup.create", input: .record([("dir", .string(directory))]))
                 }

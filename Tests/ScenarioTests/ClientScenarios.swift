@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// What applications and operators see of a healthy cluster.

@@ -1,6 +1,7 @@
-import Bastion
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// `config init`, and the cluster that its files and its printed commands make.

@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// How the client finds a daemon and a token (docs/command-line.md#where-a-command-goes), with the real program and a real API.

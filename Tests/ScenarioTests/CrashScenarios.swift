@@ -1,6 +1,7 @@
-import Bastion
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// What is left to read after the program itself has failed.

@@ -1,9 +1,10 @@
-import Bastion
 import ClusterModel
 import Glibc
 import PostgresControl
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// The real pgBackRest with a repository on this machine's disk.

@@ -1,8 +1,9 @@
-import Bastion
 import FoundationEssentials
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// `doctor`, `upgrade-check` and the configuration commands on a real cluster.

@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 /// Scenarios on one cluster of three nodes that all have joined.
 extension ScenarioTests {

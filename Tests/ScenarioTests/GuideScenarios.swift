@@ -1,8 +1,9 @@
-import Bastion
 import Glibc
 import PostgresControl
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// The operations guide, section by section, on one growing cluster. Each scenario makes the cluster it needs.

@@ -1,6 +1,7 @@
-import Bastion
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// What a cluster costs that has nothing to do.

@@ -1,5 +1,6 @@
-import Bastion
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     @Suite(.serialized) struct Invariants {

@@ -1,9 +1,10 @@
-import Bastion
 import ClusterModel
 import FoundationEssentials
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.Monitoring {
     /// L01 to L05: the phrases the guide greps for, on the nodes that wrote them. `journalctl -u pgbastion` is a log file here.

@@ -1,8 +1,10 @@
 import ClusterModel
 import Glibc
+import Host
 import Testing
 
-@testable import Bastion
+@testable import Diagnostics
+@testable import LocalNode
 
 /// What `doctor` and `config init` read from a machine, on a tree of files made for it.
 @Suite struct MachineInspectionTests {
@@ -10,8 +12,8 @@ import Testing
         let root = "/tmp/pgbastion-test-\(getpid())-machine-\(UInt32.random(in: 1 ... .max))"
         for (path, text) in files {
             let folder = "\(root)\(path)".split(separator: "/").dropLast().reduce(into: "") { $0 += "/" + $1 }
-            try makeDirectories(folder)
-            try TextFiles.write(text, to: root + path)
+            try DurableFiles.makeDirectories(folder)
+            try DurableFiles.replace(text, at: root + path)
         }
         return root
     }
@@ -23,7 +25,7 @@ import Testing
                 "[Unit]\nType=unit\n[Service]\nType=notify\nKillMode=process\n# WatchdogSec=1\n[Install]\nKillMode=no\n",
             "/etc/systemd/system/pgbastion.service.d/10.conf": "[Service]\nWatchdogSec=20\n",
         ])
-        defer { TextFiles.removeTree(root) }
+        defer { Files.removeTree(root) }
         let facts = SystemdInspection(dataDirectory: nil, root: root).facts()
         #expect(facts.isPresent && facts.unitFile == root + "/lib/systemd/system/pgbastion.service")
         #expect(facts.service == ["Type": "notify", "KillMode": "process", "WatchdogSec": "20"])
@@ -38,11 +40,11 @@ import Testing
             "/etc/postgresql/16/main/start.conf": "# how\nauto\n",
             "/etc/needrestart/conf.d/x.conf": "nothing",
         ])
-        defer { TextFiles.removeTree(root) }
+        defer { Files.removeTree(root) }
         #expect(SystemdInspection(dataDirectory: data, root: root).facts().distributionUnits == ["postgresql.service"])
         #expect(SystemdInspection(dataDirectory: "/other", root: root).facts().distributionUnits.isEmpty)
         #expect(SystemdInspection(dataDirectory: data, root: root).facts().hasNeedrestart)
-        try TextFiles.write("manual\n", to: root + "/etc/postgresql/16/main/start.conf")
+        try DurableFiles.replace("manual\n", at: root + "/etc/postgresql/16/main/start.conf")
         #expect(SystemdInspection(dataDirectory: data, root: root).facts().distributionUnits.isEmpty)
     }
 
@@ -50,11 +52,11 @@ import Testing
         let root = try tree([
             "/lib/15/bin/postgres": "", "/lib/16/bin/postgres": "", "/lib/17/bin/psql": "", "/data/15/main/PG_VERSION": "15",
         ])
-        defer { TextFiles.removeTree(root) }
+        defer { Files.removeTree(root) }
         for version in [15, 16] { chmod("\(root)/lib/\(version)/bin/postgres", 0o755) }
         let found = try #require(DebianLayout.newest(programs: root + "/lib", clusters: root + "/data"))
         #expect(found.version == 15 && found.hasData && found.dataDirectory == root + "/data/15/main")
-        TextFiles.removeTree(root + "/data")
+        Files.removeTree(root + "/data")
         let fresh = try #require(DebianLayout.newest(programs: root + "/lib", clusters: root + "/data"))
         #expect(fresh.version == 16 && !fresh.hasData)
         #expect(DebianLayout.newest(programs: root + "/none", clusters: root) == nil)
@@ -84,8 +86,8 @@ import Testing
 
     @Test func `a server that ended and a foreign process are no postmaster`() throws {
         let root = try tree(["/postmaster.pid": "\(getpid())\n"])
-        defer { TextFiles.removeTree(root) }
-        #expect(MachineInspection.postmaster(root) == nil)
-        #expect(MachineInspection.postmaster(root + "/none") == nil)
+        defer { Files.removeTree(root) }
+        #expect(PostmasterPIDFile(dataDirectory: root)?.runningServer == nil)
+        #expect(PostmasterPIDFile(dataDirectory: root + "/none")?.runningServer == nil)
     }
 }

@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// Drain, restart, holds, fence and rejoin, as an operator orders them.

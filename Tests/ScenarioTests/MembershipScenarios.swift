@@ -1,8 +1,9 @@
-import Bastion
 import Glibc
 import PostgresControl
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.GuideProcedures {
     /// Joining and leaving, and who is refused.

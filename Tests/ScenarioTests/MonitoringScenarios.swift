@@ -1,9 +1,10 @@
-import Bastion
 import ClusterModel
 import FoundationEssentials
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// M01 to M07: a real page, and a real Prometheus that reads a real cluster.

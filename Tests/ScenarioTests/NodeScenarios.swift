@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// Whole nodes that die and return, and daemons that are stopped in an orderly way.

@@ -1,7 +1,8 @@
-import Bastion
 import ClusterModel
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// `raft recover` with more than one survivor.

@@ -1,8 +1,9 @@
-import Bastion
 import Glibc
 import PostgresControl
 import PostgresTestKit
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// Requests as they travel through the cluster, and more of them than it serves.

@@ -1,7 +1,8 @@
-import Bastion
 import ClusterModel
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// P15 to P19, and B5 to B12, on a real cluster.

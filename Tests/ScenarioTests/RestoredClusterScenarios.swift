@@ -1,10 +1,11 @@
-import Bastion
 import ClusterModel
 import FailoverCore
 import Glibc
 import PostgresControl
 import Synchronization
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.RestoreScenarios {
     @Test func `orders that waited in the archive are never executed, and ghosts neither join nor vote nor route (B7, B8)`() async throws {

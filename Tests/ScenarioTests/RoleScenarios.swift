@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.ThreeNodes {
     /// Planned and ordered changes of the primary (P06, P07, P08).

@@ -1,5 +1,6 @@
-import Bastion
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// The runbook commands against real daemons, as an operator and a CI job use them.

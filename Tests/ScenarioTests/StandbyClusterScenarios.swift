@@ -1,8 +1,9 @@
-import Bastion
 import FoundationEssentials
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// One cluster follows another one's primary, and becomes writable by an operator's order only (P32).

@@ -1,7 +1,8 @@
-import Bastion
 import FoundationEssentials
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests.Monitoring {
     /// The page at `/ui/` in a real browser, on a real cluster.

@@ -1,9 +1,12 @@
 import ClusterModel
+import Host
 import PostgresControl
 import RaftIO
 import Testing
 
-@testable import Bastion
+@testable import LocalNode
+@testable import LocalSandbox
+@testable import NodeDaemon
 
 extension ScenarioTests.ThreeNodes {
     /// RA22: who speaks the members' protocol and does not know the secret, at real daemons.
@@ -56,7 +59,7 @@ extension ScenarioTests.ThreeNodes {
                 """
             let primary = try await sandbox.primary()
             #expect(try SimpleQuery.column(question, on: sandbox.adminConnection(primary)) == ["2 true"])
-            let authorities = nodes.map { TextFiles.read(sandbox.layout.stateDirectory($0) + "/certificates/authority.crt") }
+            let authorities = nodes.map { Files.text(of: sandbox.layout.stateDirectory($0) + "/certificates/authority.crt") }
             #expect(authorities[0] != nil && Set(authorities).count == 1)
         }
 
@@ -66,7 +69,7 @@ extension ScenarioTests.ThreeNodes {
             try await sandbox.settled()
             try await sandbox.wait("the end of connections without proof", seconds: 30) {
                 sandbox.layout.nodes.allSatisfy { node in
-                    TextFiles.read(sandbox.layout.stateDirectory(node) + "/feature-level")?.hasSuffix(" \(FeatureLevel.proof)\n") == true
+                    Files.text(of: sandbox.layout.stateDirectory(node) + "/feature-level")?.hasSuffix(" \(FeatureLevel.proof)\n") == true
                 }
             }
             return sandbox
@@ -74,7 +77,7 @@ extension ScenarioTests.ThreeNodes {
 
         /// The id of another member that `node` knows.
         private func memberID(knownTo node: SandboxNode, of sandbox: Sandbox) -> MemberID? {
-            let text = TextFiles.read(sandbox.layout.stateDirectory(node) + "/members.json") ?? ""
+            let text = Files.text(of: sandbox.layout.stateDirectory(node) + "/members.json") ?? ""
             return text.split(separator: "\"").lazy.filter { $0.count == 32 }.compactMap { MemberID(String($0)) }.first
         }
 

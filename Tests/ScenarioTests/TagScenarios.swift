@@ -1,6 +1,7 @@
-import Bastion
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// Nodes that differ: one may not take over, one follows another replica.

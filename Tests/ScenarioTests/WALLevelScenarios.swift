@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresControl
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// What replicates changes by their meaning needs `wal_level = logical`.

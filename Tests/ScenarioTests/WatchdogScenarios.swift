@@ -1,6 +1,7 @@
-import Bastion
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 extension ScenarioTests {
     /// Nodes that require a watchdog device (D8). A FIFO stands in for each: what the guard writes to it is read here, and silence for its

@@ -9,7 +9,7 @@ import Testing
         let page = try #require(tree.file("docs/architecture.md"))
         var shown: [String: Int] = [:]
         var level = 0
-        for line in page.lines.drop(while: { !$0.hasPrefix("L6") }).prefix(while: { $0 != "```" }) {
+        for line in page.lines.drop(while: { !$0.hasPrefix("L8") }).prefix(while: { $0 != "```" }) {
             if line.hasPrefix("L"), let digit = line.dropFirst().first?.wholeNumberValue { level = digit }
             for word in line.split(separator: " ") where LayerTable.layers[String(word)] != nil { shown[String(word)] = level }
         }

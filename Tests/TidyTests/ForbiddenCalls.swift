@@ -1,6 +1,6 @@
 /// A pattern nobody writes here, and what to write instead.
 struct ForbiddenCall: Sendable {
-    enum Place: Sendable { case everywhere, sources, tests, pureTargets }
+    enum Place: Sendable { case everywhere, sources, tests, pureTargets, aboveHost }
 
     let name: String
     /// Looked for in code without comments and texts.
@@ -11,9 +11,10 @@ struct ForbiddenCall: Sendable {
     func applies(to file: SourceFile) -> Bool {
         switch place {
         case .everywhere: true
-        case .sources: !file.isTest
+        case .sources: !file.isTest && file.target != "Host"
+        case .aboveHost: file.target.flatMap { LayerTable.layers[$0] }.map { $0.level >= 3 } ?? false
         case .tests: file.isTest
-        case .pureTargets: file.target.flatMap { LayerTable.layers[$0] }.map { $0.level <= 2 } ?? false
+        case .pureTargets: file.target.flatMap { $0 == "Host" ? nil : LayerTable.layers[$0] }.map { $0.level <= 2 } ?? false
         }
     }
 
@@ -39,9 +40,19 @@ struct ForbiddenCall: Sendable {
             name: "unseeded randomness", pattern: #"SystemRandomNumberGenerator|\.random\((?!.*using:)"#,
             place: .pureTargets, instead: "randomness handed in as input, or the seeded generator in the value"),
         ForbiddenCall(
-            name: "recursive deletion", pattern: #"(?:removeItem|nftw|fts_open)\("#, place: .sources, instead: "`TreeDeleter`"),
+            name: "recursive deletion", pattern: #"(?:removeItem|nftw|fts_open|deleteTree)\("#, place: .sources, instead: "`TreeDeleter`"),
         // A recursion written by hand needs one of these.
-        ForbiddenCall(name: "rmdir", pattern: #"rmdir\(|AT_REMOVEDIR"#, place: .sources, instead: "`TreeDeleter`"),
+        ForbiddenCall(name: "rmdir", pattern: #"deleteEmptyDirectory\(|deleteEntry\("#, place: .sources, instead: "`TreeDeleter`"),
+        ForbiddenCall(
+            name: "direct file call",
+            pattern: #"(?:^|[^.\w]|Glibc\.)(?:openat|fopen|opendir|mkdir|mkdirat|mkdtemp|mkstemp|rmdir|unlink|unlinkat|symlink|readlink"#
+                + #"|realpath|[lf]?stat|statvfs|f?chmod|[lf]?chown|flock|ftruncate|pgb_(?:write_durably|fsync_path|create_file))\("#
+                + #"|\bopen\(.*\bO_[A-Z]+|\b[FRWX]_OK\b|(?:^|[^.\w])rename\(|FileManager|contentsOf: URL|\(to: URL"#,
+            place: .aboveHost, instead: "`Files`, `FileEntry`, `OpenFile`, `FileStatus` or `DurableFiles` of Host"),
+        ForbiddenCall(
+            name: "direct process call",
+            pattern: #"(?:^|[^.\w]|Glibc\.)(?:kill\([^_]|(?:killpg|fork|posix_spawn|popen|getpw\w+|pgb_spawn|pgb_detach)\()"#,
+            place: .aboveHost, instead: "`HostProcess`, `ChildProcess`, `SpawnRequest` or `UserAccount` of Host"),
         ForbiddenCall(
             name: "Task.sleep in tests", pattern: #"\bTask\.sleep\b"#, place: .tests,
             instead: "a wait for a condition with a deadline"),
@@ -60,14 +71,13 @@ enum Exceptions {
         Entry(
             rule: "recursive deletion", path: "Sources/PostgresControl/Files/TreeDeleter.swift",
             reason: "the one place that deletes, after proving ownership (decision 0049)"),
-        Entry(rule: "recursive deletion", path: "Sources/RaftStep/StepDirectory.swift", reason: "a test driver's temporary directory"),
-        Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/DurableFile.swift", reason: "the files of one Raft snapshot; no recursion"),
+        Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/StoreFiles.swift", reason: "the files of one Raft snapshot; no recursion"),
         Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/StoppedCopy.swift", reason: "a temporary copy, by a fixed list of names"),
-        Entry(rule: "rmdir", path: "Sources/Bastion/Recovery/ArchiveUnpacking.swift", reason: "undoes exactly what it has just unpacked"),
+        Entry(rule: "rmdir", path: "Sources/Recovery/ArchiveUnpacking.swift", reason: "undoes exactly what it has just unpacked"),
         Entry(rule: "rmdir", path: "Sources/RaftIO/Recovery/StagedDirectory.swift", reason: "only empty directories"),
         Entry(rule: "rmdir", path: "Sources/RaftIO/Recovery/DirectorySwap.swift", reason: "only empty directories"),
-        Entry(rule: "rmdir", path: "Sources/Bastion/Recovery/NodeReset.swift", reason: "only empty directories"),
-        Entry(rule: "rmdir", path: "Sources/Bastion/Sandbox/Sandbox+Verbs.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/LocalNode/Files/RecoverySite.swift", reason: "only empty directories"),
+        Entry(rule: "rmdir", path: "Sources/LocalSandbox/Sandbox+Verbs.swift", reason: "only empty directories"),
         Entry(rule: "rmdir", path: "Sources/PostgresControl/Files/OutsidePlace.swift", reason: "only empty directories"),
         Entry(rule: "rmdir", path: "Sources/PostgresControl/Files/DataPlace.swift", reason: "only empty directories"),
         Entry(
@@ -80,7 +90,7 @@ enum Exceptions {
 
     /// Executables whose standard output is their interface.
     static let printing = [
-        "Sources/RaftStep/", "Sources/LinKV/", "Sources/pgbastion/",
+        "Tests/Support/RaftStep/", "Tests/Support/LinKV/", "Sources/pgbastion/",
         // Seeds and figures are printed, so that a run can be repeated.
         "Tests/SimulationTests/", "Tests/ScenarioTests/",
     ]

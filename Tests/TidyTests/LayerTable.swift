@@ -26,6 +26,8 @@ enum LayerTable {
         "Runbooks": Layer(level: 2, modules: ["ClusterModel", "Operations", "Digests"]),
         // Decision 0027: one library for TLS, hashes and certificates, below all adapters that need it.
         "Secrecy": Layer(level: 2, modules: ["ClusterModel", "Digests", "COpenSSL", "Glibc", "NIOCore", "NIOTLS"]),
+        // Decision 0068: files, processes and PostgreSQL's text files, for everything above it.
+        "Host": Layer(level: 2, modules: systemModules.union(["ClusterModel", "CLinux", "Subprocess", "SystemPackage"])),
         // Decision 0003: the store speaks of nodes and clusters, and digests what it keeps.
         "RaftIO": Layer(
             level: 3,
@@ -33,13 +35,12 @@ enum LayerTable {
                 "RaftCore", "ClusterModel", "Secrecy", "Digests", "CSQLite", "CLinux", "NIOFoundationEssentialsCompat",
             ])),
         "PostgresControl": Layer(
-            level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux", "Subprocess", "SystemPackage"]),
+            level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux"]),
         // Decision 0002: GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
         // Decision 0051: its own event loops; of SwiftNIO only the byte buffer.
         "ProxyServer": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", "NIOCore"]),
         "VirtualIP": Layer(level: 3, modules: ["ClusterModel", "CLinux"]),
-        // CLinux: a rename that never replaces, and the lock of the directory.
         "BackupArchive": Layer(level: 3, modules: ["ClusterModel", "Digests", "CLibArchive", "CLinux"]),
         "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "CLibYAML"]),
         // Decision 0031: files that are built into the program.
@@ -52,24 +53,23 @@ enum LayerTable {
                 "ServiceLifecycle",
             ])),
         "CommandLineInterface": Layer(level: 4, modules: ["ClusterModel", "Operations", "Runbooks", "Digests", "ArgumentParser"]),
-        // Decision 0007: transport and proxy share one event loop group. Decision 0029: the daemon makes the node's certificate.
-        "Bastion": Layer(
-            level: 5,
-            modules: nio.union([
-                "Secrecy", "Digests", "AccessRules",
-                "ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "Operations", "RaftIO", "PostgresControl",
-                "Guard",
-                "ProxyServer", "VirtualIP", "BackupArchive", "ConfigFiles", "Telemetry", "HTTPAPI", "Runbooks", "CLinux",
-                "ServiceLifecycle", "Logging",
-                "Metrics",
-                // Decision 0040: backups run rclone and age.
-                "Subprocess", "SystemPackage",
-            ])),
+        // Decision 0068: from here on a target may import every adapter and interface, and the targets that are named.
+        "LocalNode": Layer(level: 5, modules: []),
+        "Backups": Layer(level: 6, modules: ["LocalNode"]),
+        "Recovery": Layer(level: 6, modules: ["Backups", "LocalNode"]),
+        "PatroniMigration": Layer(level: 6, modules: ["LocalNode"]),
+        "LocalSandbox": Layer(level: 6, modules: ["CLibPQ", "Backups", "LocalNode"]),
+        "Diagnostics": Layer(level: 6, modules: ["Backups", "LocalNode", "PatroniMigration"]),
+        "RunbookHost": Layer(level: 6, modules: ["Backups", "Diagnostics", "LocalNode", "LocalSandbox", "PatroniMigration", "Recovery"]),
+        "NodeDaemon": Layer(level: 6, modules: ["Backups", "Diagnostics", "LocalNode", "PatroniMigration", "Recovery"]),
+        "Bastion": Layer(level: 7, modules: ["LocalNode", "NodeDaemon"]),
         // Decision 0007: local commands answer with the catalogue's JSON values.
-        "pgbastion": Layer(level: 6, modules: ["Bastion", "CommandLineInterface", "ClusterModel", "Operations", "Runbooks"]),
-        // The seams of reliability tests.
-        "RaftStep": Layer(level: 6, modules: ["RaftCore", "RaftIO", "ClusterModel"]),
-        "LinKV": Layer(level: 6, modules: ["RaftCore", "RaftIO", "ClusterModel"]),
+        "pgbastion": Layer(
+            level: 8,
+            modules: [
+                "Backups", "Bastion", "ClusterModel", "CommandLineInterface", "Diagnostics", "Host", "LocalNode", "LocalSandbox",
+                "Operations", "RunbookHost", "Runbooks",
+            ]),
     ]
 
     /// Everything a file of `target` may import; nil for a target the table does not know.
@@ -78,6 +78,10 @@ enum LayerTable {
         var modules = layer.modules
         // Decision 0001.
         if target != "RaftCore" { modules.insert("FoundationEssentials") }
-        return layer.level >= 3 ? modules.union(systemModules) : modules
+        if (5...7).contains(layer.level) {
+            modules.formUnion(layers.filter { $0.value.level <= 4 && $0.key != "CommandLineInterface" }.keys)
+            modules.formUnion(nio.union(["CLinux", "ServiceLifecycle", "Logging", "Metrics"]))
+        }
+        return layer.level >= 3 ? modules.union(systemModules).union(["Host"]) : modules
     }
 }

@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test func `only the composition root sees two adapters`() {
+    @Test func `no adapter or interface imports an adapter`() {
         let adapters = Set(LayerTable.layers.filter { $0.value.level == 3 }.keys)
         for (target, layer) in LayerTable.layers where layer.level == 3 || layer.level == 4 {
             #expect(layer.modules.isDisjoint(with: adapters), "\(target) knows another adapter")
@@ -59,6 +59,15 @@ import Testing
             for (index, line) in file.code.enumerated() {
                 guard line.contains(pattern), !(name == "print(" && line.contains("func print(")) else { continue }
                 report(file, index + 1, "`\(rule.name)`", rule.instead)
+            }
+        }
+    }
+
+    @Test func `only the host layer reads proc`() {
+        for file in tree.swiftFiles where file.target != nil && file.target != "Host" {
+            // PostgreSQL is told this one path, and opens it itself.
+            for (index, line) in file.lines.enumerated() where line.contains("\"/proc") && !line.contains("PG_OOM_ADJUST_FILE") {
+                report(file, index + 1, "names a file of /proc", "`HostProcess` or `MountPoints`")
             }
         }
     }

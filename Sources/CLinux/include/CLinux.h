@@ -80,7 +80,6 @@ ssize_t pgb_send_packet(int fd, const void *bytes, size_t count);  // neither wa
 ssize_t pgb_receive_packet(int fd, void *bytes, size_t capacity);
 
 // Files.
-int pgb_flock_exclusive(const char *path);  // opens (mode 0600) and locks; -1 with EWOULDBLOCK if another has it
 int pgb_rename_noreplace(const char *from, const char *to);
 int pgb_rename_exchange(const char *first, const char *second);
 
@@ -90,21 +89,15 @@ int pgb_rename_exchange(const char *first, const char *second);
 int pgb_write_durably(const char *path, const void *bytes, size_t count, mode_t mode);
 // The same without waiting for the disk: complete or not at all for whoever reads it now, and perhaps nothing after a power loss.
 int pgb_write_at_once(const char *path, const void *bytes, size_t count, mode_t mode);
-// A new file, written and flushed; the directory is not. EEXIST when there is something.
-int pgb_write_new(const char *path, const void *bytes, size_t count, mode_t mode);
 // The parts of it, for files that are written piece by piece.
 int pgb_create_file(const char *path, mode_t mode);  // never through a link
 int pgb_write_all(int fd, const void *bytes, size_t count);
-int pgb_close_durably(int fd);  // fsync and close; the descriptor is gone in any case
 int pgb_fsync_path(const char *path);  // a file or a directory
 int pgb_sync_disk(const char *path);   // all that anybody wrote to the disk of `path`
-// What root writes belongs to the owner of its directory, so that the service's user can read and remove it.
-void pgb_give_to_owner(const char *path, int fd);
 
 // Processes.
 int pgb_pidfd_open(pid_t pid);
 int pgb_pidfd_signal(int pidfd, int signal);
-int pgb_kill(pid_t pid, int signal);
 pid_t pgb_wait(pid_t pid, int *status);  // without blocking: 0 while the child lives; pid -1 for any child
 int pgb_become_subreaper(void);
 // Locks the memory of this process, present and future. -1 with EPERM when a limit would make later allocations fail.

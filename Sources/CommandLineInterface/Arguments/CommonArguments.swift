@@ -54,7 +54,7 @@ enum CommonArguments {
     private static let confirm = ParameterDefinition.common("confirm", .text, "the name that confirms a destructive command", value: "NAME")
     /// Another command by an option of this one: what stands beside it is read as that command takes it.
     static let history = ParameterDefinition.common(
-        "history", .flag, "the last hours as charts; takes the options of `pgbastion status-history`")
+        "history", .flag, "the last hours as charts; `pgbastion status --history --help` has its options")
     static let watched = ["status", "status-history"]
     private static let watching: [ParameterDefinition] = [
         .common("watch", .flag, "refresh until interrupted"),

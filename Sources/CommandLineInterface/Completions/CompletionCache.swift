@@ -1,6 +1,7 @@
 import Digests
 import FoundationEssentials
 import Glibc
+import Host
 
 /// Names as the daemon gave them last, in `$XDG_CACHE_HOME/pgbastion/`; a file per source and cluster.
 struct CompletionCache: Sendable {
@@ -21,19 +22,16 @@ struct CompletionCache: Sendable {
 
     /// Empty when there are none, or none that are young enough.
     func read() -> [String] {
-        var status = stat()
-        guard stat(path, &status) == 0, time(nil) - status.st_mtim.tv_sec <= Self.oldest else { return [] }
-        guard let bytes = FileManager.default.contents(atPath: path) else { return [] }
-        return String(decoding: bytes, as: UTF8.self).split(separator: "\n").map(String.init)
+        guard let stamp = FileStamp(path), time(nil) - stamp.seconds <= Self.oldest else { return [] }
+        return (Files.text(of: path) ?? "").split(separator: "\n").map(String.init)
     }
 
     /// A cache that cannot be written is none.
     func write(_ names: [String]) {
         let text = names.map { $0 + "\n" }.joined()
         do {
-            try FileManager.default.createDirectory(
-                atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-            try Data(text.utf8).write(to: URL(filePath: path), options: .atomic)
+            try DurableFiles.makeDirectories(folder, mode: 0o700)
+            try DurableFiles.write(text, to: path, lasting: false)
         } catch {
             return
         }

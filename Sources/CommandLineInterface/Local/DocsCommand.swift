@@ -1,6 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 import Operations
 
 /// `docs man|markdown|openapi|schemas|configuration [--out DIR]`: the generated reference.
@@ -69,11 +70,7 @@ package struct DocsCommand: TreeCommand {
     }
 
     private static func write(_ files: [DocumentFile], to folder: String) throws(BastionError) {
-        do {
-            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-            for file in files { try Data(file.text.utf8).write(to: URL(filePath: folder + "/" + file.path)) }
-        } catch {
-            throw BastionError(.io, "could not write to \"\(folder)\"", detail: "\(error)")
-        }
+        try DurableFiles.makeDirectories(folder, mode: 0o777)
+        for file in files { try DurableFiles.writeInPlace(Array(file.text.utf8), to: folder + "/" + file.path) }
     }
 }

@@ -4,7 +4,7 @@ import Operations
 /// Prints the result of a command in the format asked for, and says with which status it ends.
 struct ResultPrinter: Sendable {
     var output: OutputSettings
-    var fields: [FieldPath] = []
+    var fields: [ValuePath] = []
     var filters: [RowFilter] = []
     /// A snapshot of `--watch`, of which more follow.
     var isSnapshot = false
@@ -84,7 +84,7 @@ struct ResultPrinter: Sendable {
         let width = fields.map(\.text.count).max() ?? 0
         for field in fields {
             for value in field.values(in: data) {
-                let text = FieldPath.plainText(value)
+                let text = ValuePath.plainText(value)
                 guard fields.count > 1 else {
                     terminal.say(text)
                     continue
@@ -98,7 +98,7 @@ struct ResultPrinter: Sendable {
     private func selected(_ envelope: OperationEnvelope) -> OperationEnvelope {
         guard !fields.isEmpty, envelope.error == nil else { return envelope }
         var copy = envelope
-        copy.data = FieldPath.pruned(envelope.data ?? .null, to: fields)
+        copy.data = ValuePath.pruned(envelope.data ?? .null, to: fields)
         return copy
     }
 

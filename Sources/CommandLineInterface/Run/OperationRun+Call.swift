@@ -3,10 +3,12 @@ import Operations
 
 /// What the options say about the call and its result.
 extension OperationRun {
-    static func fields(_ arguments: ParsedArguments) throws(BastionError) -> [FieldPath] {
-        var fields: [FieldPath] = []
+    static func fields(_ arguments: ParsedArguments) throws(BastionError) -> [ValuePath] {
+        var fields: [ValuePath] = []
         for text in (arguments.text("fields") ?? "").split(separator: ",") {
-            guard let path = FieldPath(String(text)) else { throw BastionError(.usage, "'\(text)' is not a valid path for --fields.") }
+            guard let path = ValuePath(String(text), syntax: .field) else {
+                throw BastionError(.usage, "'\(text)' is not a valid path for --fields.")
+            }
             fields.append(path)
         }
         return fields

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Operations
 
 /// The local commands about runbook files and state documents.

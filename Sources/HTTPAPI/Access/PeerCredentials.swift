@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import NIOCore
 
 /// Who is at the other end of a unix socket, as the kernel says.
@@ -20,19 +21,7 @@ package struct PeerCredentials: Sendable, Hashable {
     }
 
     /// The user's name in `/etc/passwd`. NSS is not consulted, because an unreachable directory server would block the daemon's threads.
-    var localName: String? {
-        guard let file = fopen("/etc/passwd", "re") else { return nil }
-        defer { fclose(file) }
-        return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 4096) { buffer in
-            guard let storage = buffer.baseAddress else { return nil }
-            var entry: passwd = passwd()
-            var found: UnsafeMutablePointer<passwd>?
-            while fgetpwent_r(file, &entry, storage, buffer.count, &found) == 0 {
-                if entry.pw_uid == user { return String(cString: entry.pw_name) }
-            }
-            return nil
-        }
-    }
+    var localName: String? { UserAccount(localID: user)?.name }
 
     /// `struct ucred` of unix(7), which Glibc's module does not show.
     private struct KernelAnswer: Sendable {

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import HummingbirdCore
 import Logging
 import NIOCore
@@ -139,11 +140,11 @@ package final class HTTPAPIServer: Service, Sendable {
 
     /// The library binds with mode 0755, by which nobody but the owner may connect; only now is the group let in.
     private func openSocket(_ path: String) {
-        if let group = settings.socketGroup, chown(path, uid_t.max, group) != 0 {
+        if let group = settings.socketGroup, !FileEntry(path).setOwner(FileOwner(user: .max, group: group)) {
             logger.warning(
                 "could not set the group of the API socket", metadata: ["path": "\(path)", "errno": "\(errno)"])
         }
-        if chmod(path, 0o660) != 0 {
+        if !FileEntry(path).setMode(0o660) {
             logger.error(
                 "could not set the mode of the API socket", metadata: ["path": "\(path)", "errno": "\(errno)"])
         }

@@ -71,7 +71,7 @@ struct CheckSubject {
         guard let given = arguments[name], given != .null else {
             return check.parameters.first { $0.name == name }?.defaultText ?? ""
         }
-        return StatePath.plainText(given)
+        return StateText.plainText(given)
     }
 
     func size(_ name: String) throws(CheckEnd) -> SizeValue { try known(name, SizeValue(text(name))) }

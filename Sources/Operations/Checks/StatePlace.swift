@@ -87,6 +87,6 @@ package struct StatePlace {
 
     private func shown(_ field: String) -> String? {
         guard let value = find(field), value.elements == nil, value.members == nil else { return nil }
-        return StatePath.plainText(value)
+        return StateText.plainText(value)
     }
 }

@@ -10,7 +10,7 @@ package struct WaitCondition: Sendable, Hashable {
         /// nil: as far as the named check allows.
         case lag(SizeValue?)
         /// A value of the state document.
-        case path(StatePath, String)
+        case path(ValuePath, String)
     }
 
     let text: String
@@ -65,10 +65,18 @@ package struct WaitCondition: Sendable, Hashable {
         return path(text)
     }
 
+    private static let stateRoots: Set<String> = [
+        "format", "format_version", "captured_at", "source", "seen_by", "cluster", "raft", "paused", "restart_hold", "primary",
+        "synchronous", "nodes", "vip", "split_brain", "directives", "operations", "lock", "backup", "versions", "config", "standby",
+        "local",
+    ]
+
     /// `nodes[name=node2].state=streaming`: the last `=` outside of brackets parts path and value.
     private static func path(_ text: String) -> Test? {
         let start = text.lastIndex(of: "]") ?? text.startIndex
-        guard let mark = text[start...].firstIndex(of: "="), let path = StatePath(text[..<mark]) else { return nil }
+        guard let mark = text[start...].firstIndex(of: "="), let path = ValuePath(String(text[..<mark]), syntax: .state),
+            stateRoots.contains(path.root ?? "")
+        else { return nil }
         let value = text[text.index(after: mark)...]
         return value.isEmpty ? nil : .path(path, String(value))
     }
@@ -100,10 +108,14 @@ package struct WaitCondition: Sendable, Hashable {
         }
     }
 
-    private func evaluate(_ path: StatePath, _ wanted: String, _ view: ClusterView) -> Verdict {
-        let values = path.values(in: view.stateDocument, node: node)
-        let met = !values.isEmpty && values.allSatisfy { $0 != .null && StatePath.plainText($0) == wanted }
-        let actual = values.isEmpty ? "path not present in the state" : values.map(StatePath.plainText).joined(separator: ", ")
+    private func evaluate(_ path: ValuePath, _ wanted: String, _ view: ClusterView) -> Verdict {
+        var document = view.stateDocument
+        if let node, let nodes = document["nodes"] {
+            document.setMember("nodes", .array((nodes.elements ?? []).filter { $0["name"]?.string == node.rawValue }))
+        }
+        let values = path.values(in: document)
+        let met = !values.isEmpty && values.allSatisfy { $0 != .null && StateText.plainText($0) == wanted }
+        let actual = values.isEmpty ? "path not present in the state" : values.map(StateText.plainText).joined(separator: ", ")
         return Verdict(met: met, actual: actual)
     }
 

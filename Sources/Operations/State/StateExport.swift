@@ -29,7 +29,7 @@ extension StateDocument: OperationOutput {
     package var text: String {
         do throws(BastionError) {
             var lines: [String] = []
-            StatePath.leaves(of: try JSONText.value(of: self), at: "", into: &lines)
+            StateText.leaves(of: try JSONText.value(of: self), at: "", into: &lines)
             return lines.joined(separator: "\n")
         } catch {
             return error.message

@@ -1,5 +1,6 @@
 import AccessRules
 import ClusterModel
+import Host
 
 /// What the cluster wants of a server's access rules.
 package struct AccessOrder: Sendable, Hashable {

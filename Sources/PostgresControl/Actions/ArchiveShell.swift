@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Runs the operator's own commands for the archive, which by their definition are text for a shell.
 struct ArchiveShell: Sendable {
@@ -20,8 +21,8 @@ struct ArchiveShell: Sendable {
         let copy = input.ownDirectory + "/" + copyName
         try DurableFiles.remove(copy)
         let result = try await run(ArchiveCommand.expanded(command, path: copy, file: file))
-        guard result.succeeded, DurableFiles.exists(copy) else { return .nothing }
-        let isSame = DurableFiles.areEqual(copy, path)
+        guard result.succeeded, Files.exists(copy) else { return .nothing }
+        let isSame = Files.areEqual(copy, path)
         try DurableFiles.remove(copy)
         return isSame ? .same : .other
     }
@@ -35,11 +36,6 @@ struct ArchiveShell: Sendable {
 }
 
 enum ArchiveCommand {
-    /// One word for a shell.
-    static func quoted(_ text: String) -> String {
-        "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
-    }
-
     /// The text of a `restore_command` with its placeholders filled in, each as one word that PostgreSQL leaves alone.
     static func filled(_ text: String, _ values: [CopyMethod.Placeholder: [String]]) -> String {
         let words = values.mapValues { all in
@@ -47,7 +43,8 @@ enum ArchiveCommand {
                 let isPlain = value.utf8.allSatisfy { byte in
                     (byte >= 48 && byte <= 57) || (byte | 0x20 >= 97 && byte | 0x20 <= 122) || "-_./@:".utf8.contains(byte)
                 }
-                return (isPlain ? value : quoted(value)).split(separator: "%", omittingEmptySubsequences: false).joined(separator: "%%")
+                return (isPlain ? value : ShellWord.quoted(value)).split(separator: "%", omittingEmptySubsequences: false).joined(
+                    separator: "%%")
             }
         }
         return CopyMethod.filled(text, words).first ?? ""

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Makes a copy beside the data directory, by `pg_basebackup` or a program of the operator, and validates the latter's.
 actor CloneCopier: ServerComponent {
@@ -69,7 +70,7 @@ actor CloneCopier: ServerComponent {
         let disks = job.disks.filter { $0.sourcePath != nil }
         guard let backup = try await BackupCatalog.backup(for: RestorePlan(method: tool.method), tool: tool) else {
             if !tool.method.mapsTablespaces { try tool.requireUnoccupied(disks.compactMap(\.sourcePath) + disks.map(\.place.path)) }
-            for disk in disks { try tool.map(oid: DurableFiles.name(of: disk.place.name), name: nil, to: disk.copy) }
+            for disk in disks { try tool.map(oid: Paths.name(of: disk.place.name), name: nil, to: disk.copy) }
             return
         }
         tool.values[.backup] = backup.label.map { [$0] }
@@ -89,11 +90,11 @@ actor CloneCopier: ServerComponent {
     /// Brings WAL to the disk of its own, and sees that tablespaces are where they were asked for.
     private func arrange(_ disk: CloneJob.Disk, _ tool: CopyTool) throws(BastionError) {
         guard disk.sourcePath != nil else { return try tool.moveWAL(to: disk.copy) }
-        guard let place = DurableFiles.linkTarget(tool.directory + "/" + disk.place.name) else {
+        guard let place = Paths.linkTarget(tool.directory + "/" + disk.place.name) else {
             // Made after the backup: replay makes it.
             return try TreeDeleter(input).delete(generated: disk.copy, reason: "the backup does not have this tablespace")
         }
-        guard place == DurableFiles.resolved(disk.copy) else {
+        guard place == Paths.resolved(disk.copy) else {
             throw BastionError(
                 .failed, "method \"\(tool.method.name)\" put a tablespace at \"\(place)\"", detail: "it should be at \"\(disk.copy)\"",
                 hint: "give it an argument with {tablespace}, or use basebackup")

@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 import Synchronization
 
 /// One copy on its way, and the places it is made in.
@@ -36,11 +37,11 @@ enum ClonePlace {
     /// `<path>.clone-<node directory>-<id>`; the mark of an earlier clone is replaced, not lengthened.
     static func beside(_ path: String, for target: String) -> String {
         let base = path.firstRange(of: mark).map { path[..<$0.lowerBound] } ?? path[...]
-        let owner = DurableFiles.name(of: target).split(separator: mark).joined(separator: "-")
+        let owner = Paths.name(of: target).split(separator: mark).joined(separator: "-")
         return base + mark + owner
     }
 
-    static func isMade(_ path: String) -> Bool { DurableFiles.name(of: path).contains(mark) }
+    static func isMade(_ path: String) -> Bool { Paths.name(of: path).contains(mark) }
 
     /// `pg_basebackup` splits a mapping at its first plain equals sign.
     static func escaped(_ path: String) -> String { String(path.flatMap { $0 == "=" ? ["\\", "="] : [$0] }) }
@@ -76,7 +77,7 @@ final class CloneWatcher: Sendable {
     /// Asked every second beside such a program: false ends it.
     func mayGoOn() -> Bool {
         let places = [job.target] + job.disks.map(\.copy)
-        guard let free = DurableFiles.freeBytes(on: places.filter(DurableFiles.exists)), free < CloneWatcher.leastFree else {
+        guard let free = DiskSpace.freeBytes(on: places.filter(Files.exists)), free < CloneWatcher.leastFree else {
             measure()
             return true
         }
@@ -88,7 +89,7 @@ final class CloneWatcher: Sendable {
 
     private func measure() {
         guard isDue(every: .seconds(5)) else { return }
-        reporter.noteCopied(([job.target] + job.disks.map(\.copy)).reduce(0) { $0 + DurableFiles.usedBytes($1) })
+        reporter.noteCopied(([job.target] + job.disks.map(\.copy)).reduce(0) { $0 + DiskSpace.usedBytes($1) })
     }
 
     private func isDue(every interval: Duration) -> Bool {
@@ -105,7 +106,7 @@ final class CloneWatcher: Sendable {
         var count: UInt64 = 0
         var open = [job.target]
         while let directory = open.popLast(), count < 200_000 {
-            let entries = DurableFiles.entries(directory)
+            let entries = Files.count(in: directory)
             count += UInt64(entries.files)
             open += entries.directories
         }
@@ -115,9 +116,9 @@ final class CloneWatcher: Sendable {
     /// The size is known with the first line, for all disks together.
     private func checkSpace(_ total: UInt64, alreadyCopied: UInt64) throws(BastionError) {
         let needed = CopySpace.neededBytes(forCopyOf: total) - min(total, alreadyCopied)
-        let directory = DurableFiles.parent(of: job.target)
+        let directory = Paths.parent(of: job.target)
         let tablespaces: [String] = job.disks.filter { $0.place.name != "pg_wal" }.map(\.place.path)
-        guard let free = DurableFiles.freeBytes(on: [directory] + tablespaces), free < needed else { return }
+        guard let free = DiskSpace.freeBytes(on: [directory] + tablespaces), free < needed else { return }
         announcedBytes.withLock { $0 = total }
         throw BastionError(
             .preconditionFailed, "could not clone: not enough free space in \"\(directory)\"",

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// AG17: a server or a data directory that was there before pgbastion.
 actor ConfigurationAdopter: ServerComponent {
@@ -30,7 +31,7 @@ actor ConfigurationAdopter: ServerComponent {
     /// From the files of a stopped server, unless we wrote to them before. A configuration that PostgreSQL cannot read is
     /// reported here, before anything is changed.
     func learnStopped(_ layout: ConfigurationLayout, dataDirectory: String) async throws(BastionError) {
-        guard let text = try DurableFiles.read(layout.configFile), !text.contains(LocalConfiguration.includeMark) else { return }
+        guard let text = try Files.read(layout.configFile), !text.contains(LocalConfiguration.includeMark) else { return }
         let names = AdoptedConfiguration.names(major: DataDirectory.version(dataDirectory)?.major ?? 15)
         try await learn(names.filter { !AdoptedConfiguration.sizes.contains($0) }, layout, dataDirectory: dataDirectory)
     }

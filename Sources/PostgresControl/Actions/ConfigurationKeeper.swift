@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Keeps pgbastion's parts in the operator's configuration files: the include lines and the members' access rules.
 actor ConfigurationKeeper: ServerComponent {
@@ -102,7 +103,7 @@ actor ConfigurationKeeper: ServerComponent {
     /// Configuration management may write the operator's files anew at any time, without our parts: the line that includes the
     /// settings, and the rules by which members connect.
     func keepConfiguration() async throws(BastionError) {
-        if let kept, kept == snapshot(of: kept.files), DurableFiles.exists(input.standaloneFile) { return }
+        if let kept, kept == snapshot(of: kept.files), Files.exists(input.standaloneFile) { return }
         let layout = try layout()
         let files = [layout.configFile, layout.hbaFile, layout.identFile]
         let before = files.map { FileStamp($0) }
@@ -115,7 +116,7 @@ actor ConfigurationKeeper: ServerComponent {
 
     /// Without it `IncludeLines` makes PostgreSQL reject the configuration, as does the line of an older version.
     func createSettingsFile() throws(BastionError) {
-        if !DurableFiles.exists(input.settingsFile) { try DurableFiles.write("# not set up yet\n", to: input.settingsFile) }
+        if !Files.exists(input.settingsFile) { try DurableFiles.write("# not set up yet\n", to: input.settingsFile) }
     }
 
     private func configuration(_ layout: ConfigurationLayout) -> LocalConfiguration {

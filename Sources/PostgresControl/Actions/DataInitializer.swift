@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Creates the first data directory, by initdb or from a backup.
 actor DataInitializer: ServerComponent {
@@ -67,7 +68,7 @@ actor DataInitializer: ServerComponent {
     /// initdb admits clients of this machine only, but they come through the proxies of other nodes. Only a cluster that we
     /// made gets this line; from then on it is the operator's.
     private func admitClients(_ path: String) throws(BastionError) {
-        guard input.managesHBA, let text = try DurableFiles.read(path) else { return }
+        guard input.managesHBA, let text = try Files.read(path) else { return }
         try DurableFiles.write(text + "host all all all scram-sha-256\n", to: path)
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Managed parameters of the cluster: checking values, reading what runs, and those that only the command line carries.
 actor ParameterReader: ServerComponent {
@@ -78,7 +79,7 @@ actor ParameterReader: ServerComponent {
         let layout = try layout()
         let own = OperatorSettings.commandLineValues(layout: layout, input: input)
         var settings: [String: String] = AdoptedConfiguration.settings(adopted, own: own)
-        if let sockets = SettingsFile.value(of: SettingsFile.socketsSetting, in: try DurableFiles.read(input.settingsFile) ?? "") {
+        if let sockets = SettingsText(try Files.read(input.settingsFile) ?? "").value(of: SettingsFile.socketsSetting) {
             settings["unix_socket_directories"] = sockets
         }
         var command = PostmasterCommand(

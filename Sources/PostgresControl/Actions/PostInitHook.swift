@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// `hooks.post_init`. It runs against a private server on the staged data directory, which becomes the cluster's only afterwards
 /// (AG4). So neither a failure nor a crash leaves a half-initialized cluster.
@@ -24,9 +25,7 @@ package struct PostInitHook: Sendable {
 
     func run(on staged: String, input: PostgresSettingsInput) async throws(BastionError) {
         // Short enough for a socket, and closed to other users.
-        var template: [CChar] = Array("/tmp/pgbastion-init-XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw DurableFiles.failure("could not create a directory in", "/tmp") }
-        let work: String = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let work = try DurableFiles.makeTemporaryDirectory(named: "init")
         defer { TreeDeleter.deleteTemporary(directory: work) }
         try writeConfiguration(in: work, staged: staged, input: input)
 
@@ -63,7 +62,7 @@ package struct PostInitHook: Sendable {
         ]
         let settings: [(key: String, value: String)] = parameters.merging(own) { _, own in own }.sorted { $0.key < $1.key }
         let lines: [String] = ([(key: "include", value: staged + "/postgresql.conf")] + settings).map {
-            "\($0.key) = \(SettingsFile.quoted($0.value))\n"
+            "\($0.key) = \(SettingsText.quoted($0.value))\n"
         }
         for (name, text) in ["postgresql.conf": lines.joined(), "pg_hba.conf": "local all all trust\n", "pg_ident.conf": ""] {
             try DurableFiles.write(text, to: work + "/" + name, lasting: false)

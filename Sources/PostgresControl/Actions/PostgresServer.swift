@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 import Synchronization
 
 /// The PostgreSQL of this node: its facts, and the actions the core may ask for. Starting, stopping and promoting belong

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// The steps around a promotion that need a running server.
 actor PromotionPreparer: ServerComponent {
@@ -47,7 +48,7 @@ actor PromotionPreparer: ServerComponent {
             }
             if patience.isOver {
                 let own = ServerProcesses.of(input.dataDirectory).map(\.pid)
-                for pid in running where own.contains(pid) { kill(pid, SIGTERM) }
+                for pid in running where own.contains(pid) { HostProcess(pid: pid).signal(SIGTERM) }
             }
             if quiet < 2 { await pause(.milliseconds(4)) }
         }

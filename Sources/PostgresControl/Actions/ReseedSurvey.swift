@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// Collects the facts of a `ReseedPlan` without changing anything, for a clone and for its dry run.
 ///
@@ -76,10 +77,10 @@ actor ReseedSurvey {
         let quarantine: Quarantine = Quarantine(input)
         var found: Findings = earlier
         var usage: DiskUsage = DiskUsage()
-        usage.add(directory: DurableFiles.parent(of: found.job.target), copyBytes: found.relationBytes["", default: 0])
+        usage.add(directory: Paths.parent(of: found.job.target), copyBytes: found.relationBytes["", default: 0])
         for disk in found.job.disks {
             usage.add(
-                directory: disk.place.path, copyBytes: found.relationBytes[DurableFiles.name(of: disk.place.name), default: 0],
+                directory: disk.place.path, copyBytes: found.relationBytes[Paths.name(of: disk.place.name), default: 0],
                 isTablespaceOfUnknownSize: found.relationBytes.isEmpty && disk.place.name != "pg_wal")
         }
         found.facts.copyBytes = copyBytes
@@ -109,7 +110,7 @@ actor ReseedSurvey {
         for (oid, path) in try await SourceServer(endpoint: job.source, input: input).tablespaces() {
             let name: String = "pg_tblspc/" + oid
             let isFree: Bool = DataDirectory.state(path) != .present
-            let fresh: String = isFree ? path : ClonePlace.beside(path, for: "\(DurableFiles.name(of: place.path)).clone-\(job.id)")
+            let fresh: String = isFree ? path : ClonePlace.beside(path, for: "\(Paths.name(of: place.path)).clone-\(job.id)")
             disks.append(job.disk(known.first { $0.name == name } ?? OutsidePlace(name: name, path: fresh), sourcePath: path))
         }
         return disks
@@ -123,7 +124,7 @@ actor ReseedSurvey {
     }
 
     private func currentEntries(of place: DataPlace) throws(BastionError) -> [String] {
-        let names: [String] = (try DurableFiles.list(place.path) ?? []).filter { !DataPlace.isNothing($0) }
+        let names: [String] = (try Files.list(place.path) ?? []).filter { !DataPlace.isNothing($0) }
         var paths: [String] = names.map { place.path + "/" + $0 }.filter { !MountPoints.isPoint($0) }
         for disk in try OutsidePlace.all(of: place.path) { paths += try disk.contents(of: place.path) }
         return paths

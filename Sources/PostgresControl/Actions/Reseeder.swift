@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Replaces the data directory by a copy. It executes a `ReseedPlan` as a `Replacement`, and deletes only what the plan names.
 actor Reseeder: ServerComponent {
@@ -57,7 +58,7 @@ actor Reseeder: ServerComponent {
         var inspected: Attempt?
         var method: CopyMethod?
         // Staging records what it learns about the copy's configuration in this file.
-        let adopted: String? = try DurableFiles.read(input.adoptedFile)
+        let adopted: String? = try Files.read(input.adoptedFile)
         try await Replacement().run { (step: Replacement.Step) throws(BastionError) in
             guard let attempt: Attempt = inspected else {
                 inspected = try await inspect()
@@ -172,7 +173,7 @@ actor Reseeder: ServerComponent {
             if DataDirectory.state(place.path) == .present { try quarantine.admitDataDirectory(keepSeconds: seconds) }
         case .installCopy:
             try DurableFiles.remove(input.recoveredPointFile)
-            for disk in job.disks where DurableFiles.exists(disk.copy) { try disk.place.settle(disk.copy, of: job.target) }
+            for disk in job.disks where Files.exists(disk.copy) { try disk.place.settle(disk.copy, of: job.target) }
             try place.settle(job.target)
         }
         return nil
@@ -186,7 +187,7 @@ actor Reseeder: ServerComponent {
         if DataDirectory.state(place.path) != .present, let old = try place.quarantined().last {
             try Quarantine(input).vacateDisks(of: old)
         }
-        try DurableFiles.makeDirectory(DurableFiles.parent(of: job.target), mode: 0o755)
+        try DurableFiles.makeDirectory(Paths.parent(of: job.target), mode: 0o755)
         for disk in job.disks where disk.sourcePath != nil && !job.source.isOutside { try DurableFiles.makeDirectory(disk.place.path) }
         var failure: BastionError = BastionError(.internal, "cannot clone: the plan names no method")
         for method in found.methods where methodNames.contains(method.name) {

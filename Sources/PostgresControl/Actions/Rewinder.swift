@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 import Synchronization
 
 /// Runs `pg_rewind` as a `Replacement`, after saving what it would overwrite.
@@ -72,7 +73,7 @@ actor Rewinder: ServerComponent {
         guard version.rewindRecoversTarget else {
             throw BastionError(.preconditionFailed, "cannot rewind PostgreSQL \(version.major)", hint: "clone instead")
         }
-        guard !DurableFiles.exists(input.dataDirectory + "/backup_label") else {
+        guard !Files.exists(input.dataDirectory + "/backup_label") else {
             throw BastionError(
                 .preconditionFailed, "cannot rewind: the directory has a backup_label", hint: "clone instead")
         }
@@ -150,7 +151,7 @@ actor Rewinder: ServerComponent {
 
     private func makeStandby(layout: ConfigurationLayout) async throws(BastionError) {
         try LocalFiles(input).restoreAfterRewind()
-        for name in try DurableFiles.list(input.dataDirectory + "/pg_replslot") ?? [] {
+        for name in try Files.list(input.dataDirectory + "/pg_replslot") ?? [] {
             try TreeDeleter(input).delete(slot: name, dataDirectory: input.dataDirectory, reason: "a slot from before the rewind")
         }
         try await configuration.apply(layout: layout)
@@ -175,7 +176,7 @@ private final class RewindWatcher: Sendable {
     func read(_ line: String) throws(BastionError) {
         seen.withLock { $0.read(line: line) }
         reporter.read(line)
-        guard let needed = RewindOutput.neededMegabytes(line: line), let free = DurableFiles.freeBytes(at: directory),
+        guard let needed = RewindOutput.neededMegabytes(line: line), let free = DiskSpace.freeBytes(at: directory),
             free / 1_048_576 < needed
         else { return }
         throw BastionError(

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// The service roles and their privileges.
 actor RoleManager: ServerComponent {
@@ -29,7 +30,7 @@ actor RoleManager: ServerComponent {
     /// On a primary whose roles do not have the stored passwords yet. Any other server gets them by replication, or when it is promoted.
     func applyNewPasswords() async throws(BastionError) {
         guard try store.load()?.rewindVerifier == nil, DataDirectory.hasPostmaster(input.dataDirectory),
-            !DurableFiles.exists(input.standbySignal)
+            !Files.exists(input.standbySignal)
         else { return }
         try await ensureRoles()
     }

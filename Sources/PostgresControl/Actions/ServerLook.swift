@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// What the agent wants to know beside the usual facts, so that a node that does not follow, or a primary whose commits wait, is
 /// not left alone. Looked at seldom, since facts may be read many times a second.
@@ -70,8 +71,8 @@ actor ServerLook {
 
     private func unarchived() -> String? {
         do {
-            guard let names = try DurableFiles.list(input.unarchivedWAL)?.filter(ArchiveBacklog.isWALFile), !names.isEmpty else {
-                guard DurableFiles.exists(input.restoredMark) else { return nil }
+            guard let names = try Files.list(input.unarchivedWAL)?.filter(ArchiveBacklog.isWALFile), !names.isEmpty else {
+                guard Files.exists(input.restoredMark) else { return nil }
                 return "this cluster was restored from a backup and does not archive WAL yet: give it its own WAL archive, "
                     + "or set archive_mode=off with `pgbastion pgconfig set`"
             }
@@ -87,7 +88,7 @@ actor ServerLook {
     /// what lies before a fork under the name of the parent.
     private func oldest(upTo end: LSN) -> LSN? {
         do {
-            let names = try DurableFiles.list(input.walDirectory) ?? []
+            let names = try Files.list(input.walDirectory) ?? []
             guard let bytes = segmentBytes(names) else { return nil }
             let numbers = Set(names.compactMap { WALSegment(name: $0, segmentBytes: bytes)?.number })
             var first = end.rawValue / bytes
@@ -101,11 +102,8 @@ actor ServerLook {
 
     /// Every segment has the full size from the beginning.
     private func segmentBytes(_ names: [String]) -> UInt64? {
-        var status = stat()
-        guard let name = names.first(where: { $0.utf8.count == 24 }), stat(input.walDirectory + "/" + name, &status) == 0,
-            status.st_size > 0
-        else { return nil }
-        return UInt64(status.st_size)
+        let size = names.first { $0.utf8.count == 24 }.flatMap { FileStatus(of: input.walDirectory + "/" + $0)?.size } ?? 0
+        return size > 0 ? UInt64(size) : nil
     }
 
     /// Commits that began to wait for a standby before the names were taken away: the checkpointer tells them, and reads no

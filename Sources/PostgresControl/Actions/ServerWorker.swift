@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Dispatches the actions of one server to its components, one action at a time.
 actor ServerWorker: ServerComponent {

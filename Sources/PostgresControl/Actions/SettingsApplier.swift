@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Writes the managed settings, and verifies that the server has applied them.
 actor SettingsApplier: ServerComponent {
@@ -63,7 +64,7 @@ actor SettingsApplier: ServerComponent {
 
     /// Safety: the agent's facts may be older than a restore, and our settings would replace those of the restore.
     private func requireRecovered() throws(BastionError) {
-        guard DurableFiles.exists(input.dataDirectory + "/recovery.signal") else { return }
+        guard Files.exists(input.dataDirectory + "/recovery.signal") else { return }
         throw BastionError(.preconditionFailed, "could not start \"\(input.dataDirectory)\": its archive recovery is not finished")
     }
 
@@ -92,7 +93,7 @@ actor SettingsApplier: ServerComponent {
     func write(_ settings: ManagedSettings, lasting: Bool) async throws(BastionError) -> SettingsFile {
         var settings = settings
         if settings.carriesSlots == nil {
-            settings.carriesSlots = SlotSettings.areCarried(by: try DurableFiles.read(input.settingsFile) ?? "")
+            settings.carriesSlots = SlotSettings.areCarried(by: try Files.read(input.settingsFile) ?? "")
         }
         var own = try await encryptionSettings(settings).merging(keptForArchive(settings)) { own, _ in own }
         own[SettingsFile.memberSetting] = settings.applicationName
@@ -128,8 +129,7 @@ actor SettingsApplier: ServerComponent {
     /// `ALTER SYSTEM RESET` for names that `postgresql.auto.conf` would override: PostgreSQL's lock keeps an operator's change
     /// at the same moment. Where that is not allowed (`allow_alter_system`, a file with errors), nobody else changes the file.
     private func dropOverrides(_ file: SettingsFile) async throws(BastionError) {
-        guard let text = try DurableFiles.read(autoFile) else { return }
-        for name in AutoConfiguration.overridden(text, managed: Set(file.settings.keys)) {
+        for name in try SettingsText(file: autoFile).names.intersection(file.settings.keys).sorted() {
             let quoted = name.filter { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "." }
             do {
                 _ = try await session.run("ALTER SYSTEM RESET \(quoted)", within: .seconds(5))
@@ -221,7 +221,7 @@ actor SettingsApplier: ServerComponent {
     /// What turns it on with the node's own certificate; nothing where somebody decided about it, in a file or for the whole cluster,
     /// and where the server could not start with it.
     private func encryptionSettings(_ settings: ManagedSettings) async throws(BastionError) -> [String: String] {
-        guard let own = input.certificate, DurableFiles.exists(own.certificate), DurableFiles.exists(own.key) else { return [:] }
+        guard let own = input.certificate, Files.exists(own.certificate), Files.exists(own.key) else { return [:] }
         let layout = try layout()
         guard SettingsApplier.encryptionNames.isDisjoint(with: settings.parameters.keys),
             !OperatorSettings.decideAboutTLS(layout, input)
@@ -235,7 +235,7 @@ actor SettingsApplier: ServerComponent {
     /// After the certificate was renewed. A server that does not run reads it when it starts.
     func readCertificateAgain() async throws(BastionError) {
         // Safety: a reload without the settings file would end synchronous replication.
-        guard DataDirectory.hasPostmaster(input.dataDirectory), DurableFiles.exists(input.settingsFile) else { return }
+        guard DataDirectory.hasPostmaster(input.dataDirectory), Files.exists(input.settingsFile) else { return }
         try await query("SELECT pg_reload_conf()", "have the server read its new certificate")
     }
 }

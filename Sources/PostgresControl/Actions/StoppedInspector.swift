@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Reads the control file and the WAL without starting the server.
 actor StoppedInspector: ServerComponent {
@@ -18,7 +19,7 @@ actor StoppedInspector: ServerComponent {
         var stopped = StoppedServer(
             control: file, end: end, isCleanShutdown: file.state == .shutDown || file.state == .shutDownInRecovery,
             wasStandby: file.wasStandby, history: try TimelineHistoryFile.read(end.timeline, in: input.walDirectory))
-        stopped.hasBackupLabel = DurableFiles.exists(input.dataDirectory + "/backup_label")
+        stopped.hasBackupLabel = Files.exists(input.dataDirectory + "/backup_label")
         let slots = try SlotFile.all(in: input.dataDirectory).compactMap { name, file in
             file?.isLogical == true ? (name, file?.confirmed ?? .zero) : nil
         }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// AG9: numbers of timelines that promotions elsewhere used up.
 actor TimelineReserver: ServerComponent {
@@ -22,10 +23,10 @@ actor TimelineReserver: ServerComponent {
         var number = current.next
         while number < timeline {
             let path = input.walDirectory + "/" + TimelineHistoryFile.name(number)
-            if !DurableFiles.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
+            if !Files.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
             number = number.next
         }
-        guard !DurableFiles.exists(input.walDirectory + "/" + TimelineHistoryFile.name(timeline)) else {
+        guard !Files.exists(input.walDirectory + "/" + TimelineHistoryFile.name(timeline)) else {
             throw BastionError(.preconditionFailed, "cannot promote to timeline \(timeline): its number is used up")
         }
     }
@@ -34,11 +35,11 @@ actor TimelineReserver: ServerComponent {
     /// that is only reserved, and then waits for WAL that nobody has. Below a real file reservations stay, since replicas fetch
     /// every number in between; above the newest real one they are left from a promotion that did not happen.
     func dropReservations() throws(BastionError) {
-        let numbers = (try DurableFiles.list(input.walDirectory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:))
+        let numbers = (try Files.list(input.walDirectory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:))
         var isChanged = false
         for number in numbers.sorted(by: >) {
             let path = input.walDirectory + "/" + TimelineHistoryFile.name(number)
-            guard let text = try DurableFiles.read(path), TimelineHistoryFile.isReservation(text) else { break }
+            guard let text = try Files.read(path), TimelineHistoryFile.isReservation(text) else { break }
             try DurableFiles.remove(path)
             isChanged = true
         }

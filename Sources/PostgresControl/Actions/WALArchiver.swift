@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// D46: archives WAL that PostgreSQL's archiver will not: what a former primary left, and what a lost one may have taken with it.
 /// A promoted standby archives only what it wrote itself. `ArchiveBacklog` and `ArchivePolicy` decide.
@@ -48,7 +49,7 @@ actor WALArchiver: ServerComponent {
     func archiveShell(policy: ArchivePolicy? = nil) async throws(BastionError) -> ArchiveShell {
         let lines = try await parameters.command(asStandby: true).environment.compactMap { entry -> String? in
             guard let equals = entry.firstIndex(of: "=") else { return nil }
-            return "export \(entry[..<equals])=" + ArchiveCommand.quoted(String(entry[entry.index(after: equals)...])) + "\n"
+            return "export \(entry[..<equals])=" + ShellWord.quoted(String(entry[entry.index(after: equals)...])) + "\n"
         }
         let shell = ArchiveShell(input: input, restoreCommand: try input.restoreCommand() ?? policy?.impliedRestoreCommand)
         try DurableFiles.update(lines.joined(), at: shell.environment)
@@ -91,9 +92,9 @@ actor WALArchiver: ServerComponent {
         reporter.read("\(segments.count) WAL files are not archived: \(reason)")
         let target: String = input.unarchivedWAL
         try DurableFiles.makeDirectory(target)
-        for segment in segments where !DurableFiles.exists(target + "/" + segment) {
+        for segment in segments where !Files.exists(target + "/" + segment) {
             // Limit: a disk is never filled with them.
-            guard DurableFiles.freeBytes(at: target) ?? 0 > 1 << 30 else {
+            guard DiskSpace.freeBytes(at: target) ?? 0 > 1 << 30 else {
                 throw BastionError(
                     .preconditionFailed, "could not keep WAL that is not archived: not enough free space in \"\(target)\"",
                     detail: reason, hint: "make `archive_command` work again")
@@ -107,7 +108,7 @@ actor WALArchiver: ServerComponent {
 
     private func markDone(_ segment: String) throws(BastionError) {
         let mark: String = input.walDirectory + "/archive_status/" + segment
-        if DurableFiles.exists(mark + ".ready") { try DurableFiles.move(mark + ".ready", to: mark + ".done") }
+        if Files.exists(mark + ".ready") { try DurableFiles.move(mark + ".ready", to: mark + ".done") }
     }
 
     private func isArchived(
@@ -119,7 +120,7 @@ actor WALArchiver: ServerComponent {
 
     private func backlog(in directory: String) throws(BastionError) -> ArchiveBacklog {
         ArchiveBacklog(
-            files: try DurableFiles.list(directory) ?? [], statusFiles: try DurableFiles.list(directory + "/archive_status") ?? [])
+            files: try Files.list(directory) ?? [], statusFiles: try Files.list(directory + "/archive_status") ?? [])
     }
 
     func policy() async throws(BastionError) -> ArchivePolicy {
@@ -162,7 +163,7 @@ actor WALArchiver: ServerComponent {
         let question = "SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > coalesce(last_archived_time, '-infinity')"
         guard let name = try await query(question, "read the state of the archiver", within: .seconds(2)).value,
             ArchiveBacklog.isInherited(name: name, byTimeline: timeline),
-            DurableFiles.exists("\(input.walDirectory)/archive_status/\(name).ready")
+            Files.exists("\(input.walDirectory)/archive_status/\(name).ready")
         else { return }
         let shell = try await archiveShell(policy: try await policy())
         let lookup = try await shell.look(for: name, like: input.walDirectory + "/" + name, copyName: "refused-file")
@@ -172,14 +173,14 @@ actor WALArchiver: ServerComponent {
     }
 
     private func setAsideFiles() throws(BastionError) -> [String] {
-        (try DurableFiles.list(input.unarchivedWAL) ?? []).filter(ArchiveBacklog.isWALFile)
+        (try Files.list(input.unarchivedWAL) ?? []).filter(ArchiveBacklog.isWALFile)
     }
 
     private func hasLeftovers() -> Bool {
         do throws(BastionError) {
             if inheritsArchive { return true }
             if try !setAsideFiles().isEmpty { return true }
-            return DurableFiles.exists(input.standbySignal) ? try !backlog(in: input.walDirectory).ready.isEmpty : false
+            return Files.exists(input.standbySignal) ? try !backlog(in: input.walDirectory).ready.isEmpty : false
         } catch {
             return false
         }
@@ -193,7 +194,7 @@ actor WALArchiver: ServerComponent {
                 return false
             }
             guard !ArchiverHold(input: input).isActive else { return true }
-            if policy.isBacklogOrphaned(onStandby: DurableFiles.exists(input.standbySignal)) {
+            if policy.isBacklogOrphaned(onStandby: Files.exists(input.standbySignal)) {
                 if try !backlog(in: input.walDirectory).ready.isEmpty {
                     try await archiveReadySegments(JobReporter(kind: "archive") { _ in })
                 }
@@ -216,7 +217,7 @@ actor WALArchiver: ServerComponent {
     ///
     /// - Returns: false when it has to be tried again.
     private func archiveInherited(shell: ArchiveShell, command: String) async throws(BastionError) -> Bool {
-        guard shell.restoreCommand != nil, !DurableFiles.exists(input.standbySignal),
+        guard shell.restoreCommand != nil, !Files.exists(input.standbySignal),
             let bytes = await reader.controlData()?.segmentBytes
         else { return true }
         let current: String = try await query("SELECT pg_walfile_name(pg_current_wal_lsn())", "ask for the present WAL file").value ?? ""
@@ -225,11 +226,11 @@ actor WALArchiver: ServerComponent {
         else { return true }
         let fork: WALSegment = WALSegment(timeline: parent.timeline, number: parent.switchPoint.rawValue / bytes)
         var inherited: InheritedWAL = InheritedWAL(
-            files: try DurableFiles.list(input.walDirectory) ?? [], forkSegment: fork.name(segmentBytes: bytes))
+            files: try Files.list(input.walDirectory) ?? [], forkSegment: fork.name(segmentBytes: bytes))
         while let name = inherited.nextLookup {
             inherited.record(lookup: try await shell.look(for: name, like: input.walDirectory + "/" + name))
         }
-        for name in inherited.missing where DurableFiles.exists(input.walDirectory + "/" + name) {
+        for name in inherited.missing where Files.exists(input.walDirectory + "/" + name) {
             guard try await shell.archive(name, at: "pg_wal/" + name, command).succeeded else { return false }
         }
         return true

@@ -1,5 +1,6 @@
 import DataCore
 import Glibc
+import Host
 
 /// The file systems that a copy goes to, each counted once.
 struct DiskUsage {
@@ -8,9 +9,9 @@ struct DiskUsage {
     /// A directory that does not exist yet is on the file system of its nearest ancestor.
     mutating func add(directory: String, copyBytes: UInt64, isTablespaceOfUnknownSize: Bool = false) {
         var path: String = directory
-        while path != "/", !DurableFiles.exists(path) { path = DurableFiles.parent(of: path) }
+        while path != "/", !Files.exists(path) { path = Paths.parent(of: path) }
         // The slash follows a symbolic link.
-        guard let device = DiskUsage.device(of: path + "/"), let free = DurableFiles.freeBytes(at: path) else { return }
+        guard let device = DiskUsage.device(of: path + "/"), let free = DiskSpace.freeBytes(at: path) else { return }
         let index: Int = disks.firstIndex { $0.device == device } ?? disks.count
         if index == disks.count { disks.append((device, ReseedFacts.FileSystem(path: path, freeBytes: free))) }
         disks[index].facts.copyBytes += copyBytes
@@ -22,7 +23,7 @@ struct DiskUsage {
         var bytes: [String: UInt64] = [:]
         for path in paths {
             let device: UInt64? = DiskUsage.device(of: path)
-            if let disk = disks.first(where: { $0.device == device }) { bytes[disk.facts.path, default: 0] += DurableFiles.usedBytes(path) }
+            if let disk = disks.first(where: { $0.device == device }) { bytes[disk.facts.path, default: 0] += DiskSpace.usedBytes(path) }
         }
         return bytes
     }
@@ -36,8 +37,5 @@ struct DiskUsage {
         }
     }
 
-    private static func device(of path: String) -> UInt64? {
-        var status: stat = stat()
-        return lstat(path, &status) == 0 ? UInt64(status.st_dev) : nil
-    }
+    private static func device(of path: String) -> UInt64? { FileStatus(ofEntry: path)?.device }
 }

@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// D48, SE1: the journal of a clone or a rewind, which is its `JobMarker` and the data id.
 struct JobJournal: Sendable {
@@ -25,7 +26,7 @@ struct JobJournal: Sendable {
     mutating func record(_ stage: Replacement.Stage, method: String? = nil) throws(BastionError) {
         switch stage {
         case .committed:
-            formerIdentity = try DurableFiles.read(input.dataIDFile)
+            formerIdentity = try Files.read(input.dataIDFile)
             try JobMarker(kind: kind, id: id, isComplete: false).write(input.markerFile)
             try identity.write(input.dataIDFile)
         case .installing: break  // Neither job is resumed: an interrupted one is followed by a new clone.

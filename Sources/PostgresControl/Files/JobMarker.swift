@@ -1,5 +1,6 @@
 import ClusterModel
 import FoundationEssentials
+import Host
 
 /// Lies beside the data directory from the point of no return of a clone or rewind until the server streams again (D48).
 struct JobMarker: Codable, Sendable {
@@ -20,7 +21,7 @@ struct JobMarker: Codable, Sendable {
     }
 
     static func read(_ path: String) throws(BastionError) -> JobMarker? {
-        guard let text = try DurableFiles.read(path) else { return nil }
+        guard let text = try Files.read(path) else { return nil }
         return try OwnJSON.decode(JobMarker.self, text, path)
     }
 
@@ -36,7 +37,7 @@ struct DataIdentity: Codable, Sendable {
     var inode: UInt64?
 
     static func read(_ path: String) throws(BastionError) -> DataIdentity? {
-        guard let text = try DurableFiles.read(path) else { return nil }
+        guard let text = try Files.read(path) else { return nil }
         return try OwnJSON.decode(DataIdentity.self, text, path)
     }
 

@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// AG19: the directories `lost-TIME`, in which rewinds save the diverged WAL and the server's log.
 struct LostFiles: Sendable {
@@ -19,12 +20,12 @@ struct LostFiles: Sendable {
         let start: String = "timeline \(stopped.end.timeline), from \(min(fork?.lsn ?? stopped.end.lsn, stopped.end.lsn)) "
         let owner: String = "data id \(try DataIdentity.read(input.dataIDFile)?.id.description ?? "unknown")\n"
         for directory in try directories() {
-            let note: String = try DurableFiles.read(directory + "/" + LostFiles.noteFile) ?? ""
+            let note: String = try Files.read(directory + "/" + LostFiles.noteFile) ?? ""
             if note.hasPrefix(start), note.hasSuffix(owner) { return }
         }
         let segments: [String] = try divergedSegments(end: stopped.end, fork: fork, segmentBytes: segmentBytes)
-        guard !segments.isEmpty || logDirectory.map(DurableFiles.exists) == true else { return }
-        let target: String = DurableFiles.unused(
+        guard !segments.isEmpty || logDirectory.map(Files.exists) == true else { return }
+        let target: String = Paths.unused(
             DataPlace(input.dataDirectory).lostWAL("lost-" + input.timestamp(), ownDirectory: input.ownDirectory))
         try DurableFiles.makeDirectory(target)
         do {
@@ -61,14 +62,14 @@ struct LostFiles: Sendable {
     private func directories() throws(BastionError) -> [String] {
         let place: DataPlace = DataPlace(input.dataDirectory)
         let (parent, prefix): (String, String) =
-            place.isFixed ? (input.ownDirectory, "") : (DurableFiles.parent(of: place.path), DurableFiles.name(of: place.path) + ".")
-        return (try DurableFiles.list(parent) ?? []).filter { OwnedPath.Purpose.lost.matches(name: $0, prefix: prefix) }
+            place.isFixed ? (input.ownDirectory, "") : (Paths.parent(of: place.path), Paths.name(of: place.path) + ".")
+        return (try Files.list(parent) ?? []).filter { OwnedPath.Purpose.lost.matches(name: $0, prefix: prefix) }
             .map { parent + "/" + $0 }
     }
 
     private func divergedSegments(end: WALPosition, fork: WALPosition?, segmentBytes: UInt64) throws(BastionError) -> [String] {
         guard let fork, end.lsn > fork.lsn else { return [] }
-        return (try DurableFiles.list(input.walDirectory) ?? []).filter { name in
+        return (try Files.list(input.walDirectory) ?? []).filter { name in
             guard let segment = WALSegment(name: name, segmentBytes: segmentBytes), segment.timeline >= fork.timeline else { return false }
             return segment.number >= fork.lsn.rawValue / segmentBytes && segment.number <= end.lsn.rawValue / segmentBytes
         }
@@ -77,9 +78,9 @@ struct LostFiles: Sendable {
     /// - Returns: How many segments were within the limit.
     private func saveWAL(segments: [String], segmentBytes: UInt64, in target: String) throws(BastionError) -> Int {
         let count: Int = RewindPlan.savedSegments(
-            of: segments.count, segmentBytes: segmentBytes, freeBytes: DurableFiles.freeBytes(at: target) ?? 0)
+            of: segments.count, segmentBytes: segmentBytes, freeBytes: DiskSpace.freeBytes(at: target) ?? 0)
         guard count > 0 else { return 0 }
-        let histories: [String] = (try DurableFiles.list(input.walDirectory) ?? []).filter {
+        let histories: [String] = (try Files.list(input.walDirectory) ?? []).filter {
             TimelineHistoryFile.timeline(ofFile: $0) != nil
         }
         for name in histories + segments.prefix(count) { try DurableFiles.copy(input.walDirectory + "/" + name, to: target + "/" + name) }
@@ -89,7 +90,7 @@ struct LostFiles: Sendable {
     /// A log that cannot be saved must not turn the rewind into a clone.
     private func saveLog(from logDirectory: String, in target: String, reporter: JobReporter) {
         do {
-            try ServerLogCopy.save(from: logDirectory, to: target + "/log", freeBytes: DurableFiles.freeBytes(at: target) ?? 0)
+            try ServerLogCopy.save(from: logDirectory, to: target + "/log", freeBytes: DiskSpace.freeBytes(at: target) ?? 0)
         } catch {
             reporter.gaveUp("server log", error)
         }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// A directory on another disk that a data directory uses: its WAL or a tablespace. It stays where it is, with its owner and
 /// mode; only its contents change.
@@ -16,11 +17,11 @@ struct OutsidePlace: Sendable, Hashable {
         let wal = dataDirectory + "/pg_wal"
         if MountPoints.isPoint(wal) {
             places.append(OutsidePlace(name: "pg_wal", path: wal, isMounted: true))
-        } else if let target = DurableFiles.linkTarget(wal) {
+        } else if let target = Paths.linkTarget(wal) {
             places.append(OutsidePlace(name: "pg_wal", path: original(target)))
         }
-        for name in try DurableFiles.list(dataDirectory + "/pg_tblspc") ?? [] {
-            guard let target = DurableFiles.linkTarget("\(dataDirectory)/pg_tblspc/\(name)") else { continue }
+        for name in try Files.list(dataDirectory + "/pg_tblspc") ?? [] {
+            guard let target = Paths.linkTarget("\(dataDirectory)/pg_tblspc/\(name)") else { continue }
             places.append(OutsidePlace(name: "pg_tblspc/\(name)", path: original(target)))
         }
         return places
@@ -28,7 +29,7 @@ struct OutsidePlace: Sendable, Hashable {
 
     /// The links of a directory that was moved aside lead to what was moved aside with it.
     private static func original(_ target: String) -> String {
-        DurableFiles.name(of: target).hasPrefix(DataPlace.inner) ? DurableFiles.parent(of: target) : target
+        Paths.name(of: target).hasPrefix(DataPlace.inner) ? Paths.parent(of: target) : target
     }
 
     func aside(_ name: String) -> String { path + "/" + DataPlace.inner + name }
@@ -46,13 +47,13 @@ struct OutsidePlace: Sendable, Hashable {
     func settle(_ copy: String, of owner: String) throws(BastionError) {
         let major = DataDirectory.version(owner)?.major ?? 0
         // Files that are still here are from an interrupted copy, or belong to a data directory that the operator moved away.
-        if try (DurableFiles.list(path) ?? []).contains(where: { isContent($0, prefix: "PG_\(major)_") }) {
-            let displaced: String = DurableFiles.unused(aside("displaced"))
+        if try (Files.list(path) ?? []).contains(where: { isContent($0, prefix: "PG_\(major)_") }) {
+            let displaced: String = Paths.unused(aside("displaced"))
             try DurableFiles.makeDirectory(displaced)
             try DurableFiles.moveContents(of: path, to: displaced) { isContent($0, prefix: "PG_\(major)_") }
         }
         try DurableFiles.moveContents(of: copy, to: path)
-        guard rmdir(copy) == 0 else { throw DurableFiles.failure("could not remove", copy) }
+        guard FileEntry(copy).deleteEmptyDirectory() else { throw DurableFiles.failure("could not remove", copy) }
         let link = owner + "/" + name
         if isMounted { try DurableFiles.remove(link) } else { try DurableFiles.link(link, to: path) }
     }
@@ -60,7 +61,7 @@ struct OutsidePlace: Sendable, Hashable {
     /// The paths of what `dataDirectory` has here.
     func contents(of dataDirectory: String) throws(BastionError) -> [String] {
         let major: Int = DataDirectory.version(dataDirectory)?.major ?? 0
-        return (try DurableFiles.list(path) ?? []).filter { isContent($0, prefix: "PG_\(major)_") }.map { path + "/" + $0 }
+        return (try Files.list(path) ?? []).filter { isContent($0, prefix: "PG_\(major)_") }.map { path + "/" + $0 }
     }
 
     /// Servers of several versions may share the place of a tablespace.

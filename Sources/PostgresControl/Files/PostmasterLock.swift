@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// A lock file of PostgreSQL: `postmaster.pid`, or the one beside a unix socket.
 ///
@@ -7,57 +8,36 @@ import Glibc
 ///
 /// - Source: PostgreSQL source, `miscinit.c`, `CreateLockFile`.
 struct PostmasterLock: Sendable {
-    let path: String
-    let pid: pid_t
-    /// Of a single-user server, such as the one that `pg_rewind` runs: nobody connects to it.
-    let isStandalone: Bool
-    /// Line 2: the data directory of the server that wrote it.
-    let dataDirectory: String
-    private let text: String
+    private let file: PostmasterPIDFile
+
+    var pid: pid_t { file.pid }
+    var isStandalone: Bool { file.isStandalone }
 
     /// nil when there is none that can be read.
     init?(_ path: String) {
-        do {
-            guard let text = try DurableFiles.read(path) else { return nil }
-            let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { String($0).trimmedLine }
-            // A negative number is that of a single-user server.
-            guard let first = lines.first.flatMap({ pid_t($0) }), first != 0, first != pid_t.min else { return nil }
-            pid = abs(first)
-            isStandalone = first < 0
-            dataDirectory = lines.count > 1 ? lines[1] : ""
-            self.path = path
-            self.text = text
-        } catch {
-            return nil
-        }
+        guard let file = PostmasterPIDFile(path: path) else { return nil }
+        self.file = file
     }
 
     /// Whether the process is a server, of the user who owns the directory, and works in it. The number alone proves nothing
     /// (D61).
     func isHeld(in directory: String) -> Bool {
-        guard kill(pid, 0) == 0 || errno == EPERM else { return false }
-        var own = stat()
-        var process = stat()
+        let process = HostProcess(pid: pid)
         // PostgreSQL runs only as the owner of its directory.
-        guard stat(directory, &own) == 0, stat("/proc/\(pid)", &process) == 0, process.st_uid == own.st_uid else { return false }
-        var works = stat()
-        guard stat("/proc/\(pid)/cwd", &works) == 0 else { return errno != ENOENT && isServer }
-        return own.st_ino == works.st_ino && own.st_dev == works.st_dev && isServer
+        guard process.exists, let own = FileStatus(of: directory), process.user == own.owner.user else { return false }
+        guard let works = process.workingDirectoryStatus else { return errno != ENOENT && isServer }
+        return own.isSameFile(as: works) && isServer
     }
 
     /// A shell that stands in the directory is none.
     private var isServer: Bool {
-        if let program = DurableFiles.linkTarget(program: pid) { return PostmasterLock.isServer(program) }
-        do {
-            return PostmasterLock.isServer(try DurableFiles.read("/proc/\(pid)/comm") ?? "")
-        } catch {
-            return true
-        }
+        let process = HostProcess(pid: pid)
+        return (process.program ?? process.name).map(PostmasterLock.isServer) ?? (errno != ENOENT)
     }
 
     /// `postgres`, `postmaster`, and what vendors make of them.
     static func isServer(_ program: String) -> Bool {
-        let name = DurableFiles.name(of: program)
+        let name = Paths.name(of: program)
         return name.contains("postgres") || name.contains("postmaster")
     }
 
@@ -66,9 +46,9 @@ struct PostmasterLock: Sendable {
     ///
     /// - Safety: to be called while no server of `directory` runs or is being started.
     static func disown(_ path: String, in directory: String?) throws(BastionError) {
-        guard let lock = PostmasterLock(path), kill(lock.pid, 0) == 0, !lock.isHeld(in: directory ?? lock.dataDirectory) else { return }
-        let rest = lock.text.firstIndex(of: "\n").map { lock.text[$0...] } ?? "\n"
+        guard let lock = PostmasterLock(path), HostProcess(pid: lock.pid).signal(0), !lock.isHeld(in: directory ?? lock.file.dataDirectory)
+        else { return }
         // No process has this number: the kernel's largest is 4194304.
-        try DurableFiles.write("\(pid_t.max)" + rest, to: path)
+        try DurableFiles.write(lock.file.contents(pid: .max), to: path)
     }
 }

@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// D49: the replaced data directories of one node, with their WAL and tablespaces on other disks. `OldDataPolicy` decides what goes.
 struct Quarantine: Sendable {
@@ -25,9 +26,9 @@ struct Quarantine: Sendable {
     /// outlasts only an attempt that began, and a period shorter than the default ends with the next start of the server.
     func keepSeconds(requested: UInt64?, after former: JobMarker?) throws(BastionError) -> UInt64? {
         if let requested { return requested }
-        guard let remembered = try DurableFiles.read(requestFile).flatMap({ UInt64($0) }) else { return nil }
+        guard let remembered = try Files.read(requestFile).flatMap({ UInt64($0) }) else { return nil }
         if remembered == 0 { return former?.kind == .clone && former?.isComplete == false ? 0 : nil }
-        return remembered >= Quarantine.defaultKeepSeconds || DurableFiles.exists(pendingFile) ? remembered : nil
+        return remembered >= Quarantine.defaultKeepSeconds || Files.exists(pendingFile) ? remembered : nil
     }
 
     func remember(keepSeconds: UInt64?) throws(BastionError) {
@@ -41,7 +42,7 @@ struct Quarantine: Sendable {
 
     /// A later clone is not a retry of the ordered one.
     func endOrderedClone() throws(BastionError) {
-        if DurableFiles.exists(pendingFile) { try DurableFiles.remove(pendingFile) }
+        if Files.exists(pendingFile) { try DurableFiles.remove(pendingFile) }
     }
 
     /// Moves the data directory aside, and returns its new path.
@@ -51,7 +52,7 @@ struct Quarantine: Sendable {
     func admitDataDirectory(keepSeconds: UInt64? = nil) throws(BastionError) -> String {
         let place: DataPlace = place
         try place.requireRights()
-        let target: String = DurableFiles.unused(place.aside("quarantine-" + input.timestamp()))
+        let target: String = Paths.unused(place.aside("quarantine-" + input.timestamp()))
         let mounted: [OutsidePlace] = try OutsidePlace.all(of: place.path).filter(\.isMounted)
         // Written before the move, so that no crash loses it. A directory that was put back into service may still have an old one.
         let keepFile: String = place.path + "/" + Quarantine.keepFile
@@ -70,7 +71,7 @@ struct Quarantine: Sendable {
 
     /// Moves aside what a quarantined directory has on other disks, so that they are free for its successor.
     func vacateDisks(of old: String) throws(BastionError) {
-        for disk in try OutsidePlace.all(of: old) where DurableFiles.linkTarget(old + "/" + disk.name) == disk.path {
+        for disk in try OutsidePlace.all(of: old) where Paths.linkTarget(old + "/" + disk.name) == disk.path {
             try disk.vacate(DataPlace.label(of: old), of: old)
         }
     }
@@ -82,7 +83,7 @@ struct Quarantine: Sendable {
         guard DataDirectory.state(input.dataDirectory) == .present, try JobMarker.read(input.markerFile) == nil else { return [] }
         var deleted: [String] = []
         for data in try entries() {
-            let disks: [String] = [DurableFiles.parent(of: data.path)] + (try parts(of: data.path))
+            let disks: [String] = [Paths.parent(of: data.path)] + (try parts(of: data.path))
             let isDiskLow: Bool = disks.contains { Quarantine.isLow(disk: $0, minimumFreePercent: minimumFreePercent) }
             guard let reason = policy.deletionReason(for: data, defaultRetentionDays: days, isDiskLow: isDiskLow) else { continue }
             try delete(path: data.path, reason: "old data: " + reason)
@@ -104,16 +105,15 @@ struct Quarantine: Sendable {
     }
 
     private static func oldDataNames(in disk: String) throws(BastionError) -> [String] {
-        (try DurableFiles.list(disk) ?? []).filter { name in ["quarantine-", "displaced"].contains { name.hasPrefix(DataPlace.inner + $0) }
+        (try Files.list(disk) ?? []).filter { name in ["quarantine-", "displaced"].contains { name.hasPrefix(DataPlace.inner + $0) }
         }
     }
 
     func entries() throws(BastionError) -> [OldData] {
         try place.quarantined().map { (path: String) throws(BastionError) -> OldData in
-            var status: stat = stat()
             // The change time is that of the rename.
-            let replacedAt: Int = lstat(path, &status) == 0 ? status.st_ctim.tv_sec : time(nil)
-            let until: String = try DurableFiles.read(path + "/" + Quarantine.keepFile) ?? ""
+            let replacedAt: Int = FileStatus(ofEntry: path)?.changed.tv_sec ?? time(nil)
+            let until: String = try Files.read(path + "/" + Quarantine.keepFile) ?? ""
             return OldData(path: path, replacedAt: Int64(replacedAt), keepUntil: Int64(until.filter(\.isNumber)))
         }
     }
@@ -130,7 +130,7 @@ struct Quarantine: Sendable {
             let isInUse: Bool = inUse.contains { $0.path == path || $0.path.hasPrefix(path + "/") }
             if !isShared, !isInUse, OwnedPath(generated: path) != nil { parts.append(path) }
         }
-        return parts.filter(DurableFiles.exists)
+        return parts.filter(Files.exists)
     }
 
     func delete(path: String, reason: String) throws(BastionError) {
@@ -138,8 +138,6 @@ struct Quarantine: Sendable {
     }
 
     static func isLow(disk path: String, minimumFreePercent percent: UInt64) -> Bool {
-        var status: statvfs = statvfs()
-        guard statvfs(path, &status) == 0 else { return false }
-        return UInt64(status.f_bavail) * 100 < UInt64(status.f_blocks) * percent
+        DiskSpace(at: path).map { $0.freeBytes * 100 < $0.totalBytes * percent } ?? false
     }
 }

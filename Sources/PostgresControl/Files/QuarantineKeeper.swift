@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Deletes old data and what rewinds saved when their retention ends (D49), and the copies of abandoned clones.
 ///
@@ -15,7 +16,7 @@ actor QuarantineKeeper {
         let place: DataPlace = DataPlace(input.dataDirectory)
         // Safety: no job runs beside a server, so a copy that was listed before the server was seen is abandoned.
         let abandoned: [String] = try place.clones(on: OutsidePlace.all(of: place.path))
-        guard DataDirectory.hasPostmaster(input.dataDirectory), !DurableFiles.exists(input.markerFile) else { return old }
+        guard DataDirectory.hasPostmaster(input.dataDirectory), !Files.exists(input.markerFile) else { return old }
         for path in abandoned { try TreeDeleter(input).delete(generated: path, reason: "the copy of an interrupted clone") }
         return try old + abandoned + LostFiles(input).deleteExpired(retentionDays: days, minimumFreePercent: freePercent)
     }

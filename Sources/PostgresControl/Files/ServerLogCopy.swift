@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// AG19: the end of a server's log, kept because `pg_rewind` replaces a log inside the data directory with the source's.
 enum ServerLogCopy {
@@ -34,25 +35,18 @@ enum ServerLogCopy {
     /// Newest first, without empty or unreadable files.
     private static func newestFiles(in logDirectory: String) throws(BastionError) -> [LogFile] {
         var files: [LogFile] = []
-        for name in try DurableFiles.list(logDirectory) ?? [] {
+        for name in try Files.list(logDirectory) ?? [] {
             let path: String = logDirectory + "/" + name
-            var status: stat = stat()
-            guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size > 0, access(path, R_OK) == 0 else {
-                continue
-            }
-            files.append(LogFile(name: name, bytes: status.st_size, modifiedAt: status.st_mtim.tv_sec))
+            guard let status = FileStatus(ofEntry: path), status.kind == .file, status.size > 0, Files.isReadable(path) else { continue }
+            files.append(LogFile(name: name, bytes: status.size, modifiedAt: status.modified.tv_sec))
         }
         return Array(files.sorted { ($0.modifiedAt, $0.name) > ($1.modifiedAt, $1.name) }.prefix(maximumFiles))
     }
 
     private static func read(path: String, offset: Int, count: Int) throws(BastionError) -> [UInt8] {
-        let file: Int32 = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
-        guard file >= 0 else { throw DurableFiles.failure("could not open", path) }
-        defer { close(file) }
-        var bytes: [UInt8] = [UInt8](repeating: 0, count: count)
-        let readCount: Int = pread(file, &bytes, count, offset)
-        guard readCount >= 0 else { throw DurableFiles.failure("could not read", path) }
-        bytes.removeLast(count - readCount)
+        guard let bytes = OpenFile(path, flags: O_RDONLY | O_NOFOLLOW)?.read(count: count, at: offset) else {
+            throw DurableFiles.failure("could not read", path)
+        }
         return bytes
     }
 }

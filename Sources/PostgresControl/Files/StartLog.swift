@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import Synchronization
 
 /// What PostgreSQL itself says about starts that failed: the only place where the reason stands is its log.
@@ -85,17 +86,9 @@ final class StartLog: Sendable {
         return String(ServerMessage.withoutQuotedWord(text: line[mark.upperBound...]).prefix(300)).trimmedLine
     }
 
-    var size: Int64? {
-        var status = stat()
-        return stat(path, &status) == 0 ? Int64(status.st_size) : nil
-    }
+    var size: Int64? { FileStatus(of: path).map { Int64($0.size) } }
 
     private func text(from offset: Int64) -> String {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return "" }
-        defer { close(file) }
-        var bytes = [UInt8](repeating: 0, count: StartLog.limit)
-        let count = pread(file, &bytes, bytes.count, off_t(offset))
-        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)
+        String(decoding: OpenFile(path)?.read(count: StartLog.limit, at: Int(offset)) ?? [], as: UTF8.self)
     }
 }

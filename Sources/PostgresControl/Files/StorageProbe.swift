@@ -1,6 +1,7 @@
 import ClusterModel
 import Dispatch
 import Glibc
+import Host
 import Synchronization
 
 /// Writes and flushes a small file every 500 ms on a thread of its own, while the server runs (DE4-DE6).
@@ -70,7 +71,7 @@ final class StorageProbe: Sendable {
         }
         guard let isFirst else { return false }
         let result = StorageProbe.write(path)
-        if result == .full { unlink(headroom) }
+        if result == .full { FileEntry(headroom).delete() }
         if isFirst && result == .healthy { reserveHeadroom() }
         state.withLock { state in
             guard state.life == life else { return }
@@ -82,24 +83,17 @@ final class StorageProbe: Sendable {
 
     /// Only on a disk with plenty of space.
     private func reserveHeadroom() {
-        guard access(headroom, F_OK) != 0,
-            DurableFiles.freeBytes(at: DurableFiles.parent(of: path)) ?? 0 > 64 * StorageProbe.headroomBytes
+        guard !Files.isReachable(headroom),
+            DiskSpace.freeBytes(at: Paths.parent(of: path)) ?? 0 > 64 * StorageProbe.headroomBytes
         else { return }
-        let file = open(headroom, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard file >= 0 else { return }
-        if posix_fallocate(file, 0, off_t(StorageProbe.headroomBytes)) != 0 { unlink(headroom) }
-        close(file)
+        guard let file = OpenFile(headroom, flags: O_WRONLY | O_CREAT | O_EXCL) else { return }
+        if !file.allocate(bytes: Int(StorageProbe.headroomBytes)) { FileEntry(headroom).delete() }
     }
 
     private static func write(_ path: String) -> StorageHealth {
-        let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         // The directory is being moved or does not exist yet: no statement about the disk.
-        guard file >= 0 else { return errno == ENOENT ? .healthy : health(of: errno) }
-        defer { close(file) }
-        var stamp = Deadline.now()
-        let written = withUnsafeBytes(of: &stamp) { pwrite(file, $0.baseAddress, $0.count, 0) }
-        guard written == MemoryLayout<Int64>.size else { return health(of: errno) }
-        return fsync(file) == 0 ? .healthy : health(of: errno)
+        guard let file = OpenFile(path, flags: O_WRONLY | O_CREAT) else { return errno == ENOENT ? .healthy : health(of: errno) }
+        return file.write(withUnsafeBytes(of: Deadline.now()) { Array($0) }, at: 0) && file.flush() ? .healthy : health(of: errno)
     }
 
     private static func health(of code: Int32) -> StorageHealth {

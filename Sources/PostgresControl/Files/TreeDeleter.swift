@@ -3,6 +3,7 @@ import ClusterModel
 import DataCore
 import FoundationEssentials
 import Glibc
+import Host
 
 /// The only code that deletes directory trees. It records each deletion in `deletions.log` before it begins, if the log can be written.
 package struct TreeDeleter: Sendable {
@@ -24,8 +25,8 @@ package struct TreeDeleter: Sendable {
 
     /// - Parameter description: The file that marks its directory as a sandbox.
     package func delete(path: String, ofSandbox description: String, reason: String) throws(BastionError) {
-        guard DurableFiles.exists(path) else { return }
-        guard DurableFiles.exists(description), let owned = OwnedPath(path: path, inSandbox: DurableFiles.parent(of: description)) else {
+        guard Files.exists(path) else { return }
+        guard Files.exists(description), let owned = OwnedPath(path: path, inSandbox: Paths.parent(of: description)) else {
             throw TreeDeleter.refusal(path: path, cause: "it is not part of a sandbox")
         }
         try delete(owned, reason: reason)
@@ -33,7 +34,7 @@ package struct TreeDeleter: Sendable {
 
     /// A missing path is not an error.
     package func delete(generated path: String, reason: String) throws(BastionError) {
-        guard DurableFiles.exists(path) else { return }
+        guard Files.exists(path) else { return }
         guard let owned = OwnedPath(generated: path) else { throw TreeDeleter.refusal(path: path, cause: "pgbastion did not create it") }
         try delete(owned, reason: reason)
     }
@@ -44,13 +45,13 @@ package struct TreeDeleter: Sendable {
     }
 
     func delete(_ owned: OwnedPath, reason: String) throws(BastionError) {
-        guard DurableFiles.exists(owned.path) else { return }
+        guard Files.exists(owned.path) else { return }
         if let mountPoint = owned.mountPoint(among: MountPoints.all()) {
             throw TreeDeleter.refusal(path: owned.path, cause: "a file system is mounted at \"\(mountPoint)\"")
         }
         let line: String = "\(WallClock.compactTimestamp()) \(owned.path): \(reason)".replacing("\n", with: "\\n") + "\n"
         let isRecorded: Bool = append(line: line)
-        do { try FileManager.default.removeItem(atPath: owned.path) } catch {
+        do { try FileEntry(owned.path).deleteTree() } catch {
             throw BastionError(.io, "could not delete \"\(owned.path)\"", detail: "\(error)")
         }
         // A full disk must not prevent the deletion that frees it.
@@ -59,19 +60,13 @@ package struct TreeDeleter: Sendable {
 
     private func append(line: String) -> Bool {
         guard let logFile else { return true }
-        var status: stat = stat()
-        if stat(logFile, &status) == 0, status.st_size > TreeDeleter.maximumLogSize { rename(logFile, logFile + ".1") }
-        let flags: Int32 = O_WRONLY | O_APPEND | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK
-        var file: Int32 = open(logFile, flags | O_CREAT | O_EXCL, 0o600)
+        if FileStatus(of: logFile)?.size ?? 0 > TreeDeleter.maximumLogSize { FileEntry(logFile).rename(to: logFile + ".1") }
+        let flags: Int32 = O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK
+        let created: OpenFile? = OpenFile(logFile, flags: flags | O_CREAT | O_EXCL)
         // A log that root creates must stay writable for the daemon.
-        if file >= 0, geteuid() == 0, stat(DurableFiles.parent(of: logFile), &status) == 0 {
-            _ = fchown(file, status.st_uid, status.st_gid)
-        }
-        if file < 0 { file = open(logFile, flags) }
-        guard file >= 0 else { return false }
-        let bytes: [UInt8] = Array(line.utf8)
-        let isWritten: Bool = pgb_write_all(file, bytes, bytes.count) == 0
-        return pgb_close_durably(file) == 0 && isWritten
+        if geteuid() == 0, let owner = FileOwner(of: Paths.parent(of: logFile)) { created?.setOwner(owner) }
+        guard let file = created ?? OpenFile(logFile, flags: flags) else { return false }
+        return file.write(Array(line.utf8)) && file.flush()
     }
 
     private static func refusal(path: String, cause: String) -> BastionError {

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Runs `pgbackrest info` now and then, and at once after a backup. It has a queue of its own, so a hung repository delays nothing else.
 actor DataBackupPoller {

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Synchronization
 
 /// Connects to this node's own server as other nodes will once they insist on TLS: only what has worked is relied on (AG24). An
@@ -57,7 +58,7 @@ final class EncryptionTrial: Sendable {
 
     private func connect() async -> Outcome {
         guard input.managesHBA else { return .failed("pg_hba.conf is not managed by pgbastion") }
-        guard DurableFiles.exists(input.jobPassfile) else { return .unclear("the passwords of the service roles are not known yet") }
+        guard Files.exists(input.jobPassfile) else { return .unclear("the passwords of the service roles are not known yet") }
         guard let host = input.listenAddresses.first, let node = NodeName("self") else { return .failed("no listen address is set") }
         var endpoint = PostgresEndpoint(node: node, host: host == "*" ? "127.0.0.1" : host, port: input.port)
         endpoint.demandsTLS = true

@@ -1,6 +1,7 @@
 import ClusterModel
 import Dispatch
 import Glibc
+import Host
 import Synchronization
 
 /// Tells a server that hangs from one that is only busy, while it leaves a check unanswered (DE3).
@@ -87,14 +88,13 @@ final class HangWatch: Sendable {
 enum ServerWork {
     /// Time on a processor and time of waiting for one, of the postmaster and all its children; nil when the kernel does not say.
     static func nanoseconds(of postmaster: pid_t) -> Int64? {
-        let children = ServerProcesses.children(of: postmaster)
+        let children = HostProcess(pid: postmaster).children
         guard !children.isEmpty else { return nil }
         var sum: Int64 = 0
         for pid in [postmaster] + children {
             // A process that ended meanwhile was at work.
-            let words = ServerProcesses.read("/proc/\(pid)/schedstat").split(separator: " ")
-            guard words.count >= 2, let run = Int64(words[0]), let waited = Int64(words[1]) else { return nil }
-            sum += run + waited
+            guard let scheduled = HostProcess(pid: pid).scheduledNanoseconds else { return nil }
+            sum += scheduled
         }
         return sum
     }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Measures the startup process and the checkpointer through `/proc`, because a server in recovery or shutdown accepts no session.
 struct ProgressProbe {
@@ -27,7 +28,7 @@ struct ProgressProbe {
         let startup: Int32? = server?.isInRecovery == false ? nil : find(title: "startup", dataDirectory: dataDirectory)
         let checkpointer: Int32? = server?.isInRecovery == true ? nil : find(title: "checkpointer", dataDirectory: dataDirectory)
         var samples: [Int32: ProcessSample] = [:]
-        for case let pid? in [startup, checkpointer] { samples[pid] = ProcessSample(pid: pid, read: ServerProcesses.read) }
+        for case let pid? in [startup, checkpointer] { samples[pid] = HostProcess(pid: pid).sample }
         let hasAdvanced: Bool = meter.record(samples: samples, elapsed: elapsed)
         if !hasAdvanced { idleBytes = meter.bytes }
         progress = hasAdvanced ? ServerProgress(isRecovery: startup != nil, bytes: meter.bytes - idleBytes) : nil
@@ -35,23 +36,10 @@ struct ProgressProbe {
     }
 
     private mutating func find(title: String, dataDirectory: String) -> Int32? {
-        func matches(pid: Int32) -> Bool { ServerProcesses.title(ServerProcesses.read("/proc/\(pid)/cmdline")).hasPrefix(title) }
+        func matches(pid: Int32) -> Bool { ServerProcesses(pid: pid).title.hasPrefix(title) }
         if let known: Int32 = pids[title], matches(pid: known) { return known }
-        let children: [Int32] = DataDirectory.postmasterPID(dataDirectory).map { ServerProcesses.children(of: $0) } ?? []
+        let children: [Int32] = DataDirectory.postmasterPID(dataDirectory).map { HostProcess(pid: $0).children } ?? []
         pids[title] = children.prefix(Self.maximumChildren).first(where: matches)
         return pids[title]
-    }
-}
-
-extension ProgressProbe {
-    /// Returns once the process has made no progress for `timeout`.
-    static func waitForStall(pid: Int32, timeout: Duration) async throws {
-        var meter: ProgressMeter = ProgressMeter()
-        var stalled: Duration = .zero
-        while stalled < timeout {
-            try await Task.sleep(for: interval)
-            let samples: [Int32: ProcessSample] = ProcessSample(pid: pid, read: ServerProcesses.read).map { [pid: $0] } ?? [:]
-            stalled = meter.record(samples: samples, elapsed: interval) ? .zero : stalled + interval
-        }
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Synchronization
 
 /// How far a clone or rewind is; handed out while it runs, and once more when it ended.

@@ -1,7 +1,6 @@
 import ClusterModel
 import Glibc
-import Subprocess
-import SystemPackage
+import Host
 
 /// How a program ended: its status and the last lines it wrote.
 struct ProgramResult: Sendable {
@@ -58,7 +57,7 @@ struct ProgramRunner: Sendable {
         onLine: (@Sendable (String) throws(BastionError) -> Void)? = nil
     ) async throws(BastionError) -> ProgramResult {
         let path = binDirectory + "/" + name
-        guard access(path, X_OK) == 0 else {
+        guard Files.isExecutable(path) else {
             throw BastionError(
                 .invalidConfiguration, "could not find PostgreSQL's program \"\(path)\"",
                 hint: "set `postgresql.bin_dir` to the directory of the installed version")
@@ -76,95 +75,34 @@ struct ProgramRunner: Sendable {
         _ name: String, _ arguments: [String], _ passfile: String?, _ limit: Duration?,
         _ onLine: (@Sendable (String) throws(BastionError) -> Void)?
     ) async throws -> ProgramResult {
-        var options = PlatformOptions()
-        options.processGroupID = 0
-        let hasStalled: LiveValue<Bool> = LiveValue(false)
-        let result = try await Subprocess.run(
-            .path(FilePath(binDirectory + "/" + name)), arguments: Arguments(arguments), environment: variables(passfile),
-            workingDirectory: FilePath(workingDirectory), platformOptions: options, input: .none, output: .sequence, error: .sequence
-        ) { execution in
-            let timer = limit.map { limit in
-                Task {
-                    try await Task.sleep(for: limit)
-                    try execution.send(signal: .kill, toProcessGroup: true)
-                }
-            }
-            let watcher = mayGoOn.map { mayGoOn in
-                Task {
-                    while mayGoOn() { try await Task.sleep(for: .seconds(1)) }
-                    try execution.send(signal: .kill, toProcessGroup: true)
-                }
-            }
-            let monitor = stallTimeout.map { timeout in
-                Task {
-                    try await ProgressProbe.waitForStall(pid: execution.processIdentifier.value, timeout: timeout)
-                    hasStalled.value = true
-                    try execution.send(signal: .kill, toProcessGroup: true)
-                }
-            }
-            defer {
-                monitor?.cancel()
-                timer?.cancel()
-                watcher?.cancel()
-            }
-            // An error of either ends the program, and with it the other one.
-            let end: @Sendable () throws -> Void = { try execution.send(signal: .kill, toProcessGroup: true) }
-            async let errors = lines(of: execution.standardError, onLine, end)
-            let output = try await lines(of: execution.standardOutput, onLine, end)
-            let said = try await errors
-            return Printed(output: output, errors: said)
-        }
-        guard !hasStalled.value else {
+        // Nothing is inherited but what a program needs. `LC_ALL=C`: its output is read.
+        let variables: [String: String] = [
+            "PATH": "\(binDirectory):/usr/bin:/bin", "LC_ALL": "C", "TZ": "UTC", "PGPASSFILE": passfile ?? ProgramRunner.noPassfile,
+        ].merging(environment) { _, own in own }
+        var child = ChildProcess(path: binDirectory + "/" + name, arguments: arguments, environment: variables, inherits: false)
+        (child.workingDirectory, child.timeout, child.stallTimeout, child.mayGoOn) = (workingDirectory, limit, stallTimeout, mayGoOn)
+        let result = try await child.run(collector: KeptLines(splitter: LineSplitter(maximumLineBytes: maximumLineBytes), onLine: onLine))
+        guard !result.hasStalled else {
             throw BastionError(.timeout, "\"\(name)\" made no progress and was killed", hint: "check the disk of the data directory")
         }
         return ProgramResult(
-            succeeded: result.terminationStatus.isSuccess, status: "\(name): \(result.terminationStatus)",
-            output: result.closureResult.output, errors: result.closureResult.errors)
+            succeeded: result.exitStatus == 0, status: "\(name): \(result.statusText)", output: result.output.lines,
+            errors: result.errors.lines)
     }
 
-    private struct Printed: Sendable {
-        var output: [String]
-        var errors: [String]
-    }
+    private struct KeptLines: OutputCollector {
+        var splitter: LineSplitter
+        let onLine: (@Sendable (String) throws(BastionError) -> Void)?
+        var lines: [String] = []
 
-    private func lines(
-        of stream: SubprocessOutputSequence, _ onLine: (@Sendable (String) throws(BastionError) -> Void)?,
-        _ end: @Sendable () throws -> Void
-    ) async throws -> [String] {
-        var kept: [String] = []
-        var splitter = LineSplitter(maximumLineBytes: maximumLineBytes)
-        func take(_ line: String) throws(BastionError) {
+        mutating func take(bytes: UnsafeRawBufferPointer) throws { for line in splitter.lines(endingIn: bytes) { try keep(line) } }
+        mutating func finish() throws { if let line = splitter.takeLine() { try keep(line) } }
+
+        private mutating func keep(_ line: String) throws(BastionError) {
             try onLine?(line)
             let text = line.trimmedLine
-            if !text.isEmpty { kept.append(text) }
-            if kept.count > Self.keptLines { kept.removeFirst(Self.keptLines / 2) }
+            if !text.isEmpty { lines.append(text) }
+            if lines.count > keptLines { lines.removeFirst(keptLines / 2) }
         }
-        do {
-            for try await buffer in stream {
-                let lines = buffer.withUnsafeBytes { splitter.lines(endingIn: $0) }
-                for line in lines { try take(line) }
-            }
-            if let line = splitter.takeLine() { try take(line) }
-        } catch {
-            try end()
-            throw error
-        }
-        return kept
-    }
-
-    /// Nothing is inherited but what a program needs. `LC_ALL=C`: their output is read.
-    private func variables(_ passfile: String?) -> Environment {
-        var values: [Environment.Key: String] = ["PATH": "\(binDirectory):/usr/bin:/bin", "LC_ALL": "C", "TZ": "UTC"]
-        values["PGPASSFILE"] = passfile ?? ProgramRunner.noPassfile
-        for (name, value) in environment { values[Environment.Key(stringLiteral: name)] = value }
-        return .custom(values)
-    }
-}
-
-extension String {
-    var trimmedLine: String {
-        var text = self[...]
-        while let last = text.last, last.isWhitespace { text.removeLast() }
-        return String(text.drop { $0.isWhitespace })
     }
 }

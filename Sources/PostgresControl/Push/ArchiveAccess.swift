@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Reads and writes the WAL archive with the operator's commands, from outside the server and the daemon.
 struct ArchiveAccess: Sendable {
@@ -55,7 +56,7 @@ struct ArchiveAccess: Sendable {
 
     /// - Parameter mayBeRecycled: A running server may rename and overwrite the file, so a copy is archived.
     func push(_ path: String, mayBeRecycled: Bool) async throws(BastionError) {
-        let name = DurableFiles.name(of: path)
+        let name = Paths.name(of: path)
         guard let archiveCommand else {
             throw BastionError(
                 .preconditionFailed, "cannot archive \(name): only a running primary can call archive_library",
@@ -65,7 +66,7 @@ struct ArchiveAccess: Sendable {
         let copy = mayBeRecycled ? workDirectory + "/" + name : nil
         if let copy {
             try DurableFiles.copy(path, to: copy)
-            guard DurableFiles.exists(path) else {
+            guard Files.exists(path) else {
                 throw BastionError(.busy, "could not archive \(name): it was removed meanwhile", hint: "run the command again")
             }
         }
@@ -86,7 +87,7 @@ struct ArchiveAccess: Sendable {
     private func requireArchived(_ name: String, from path: String, after result: ProgramResult) async throws(BastionError) {
         let detail = result.error("").detail.map { Redactor().redact(text: $0) }
         var lookup = ArchiveLookupResult.unknown
-        if let isThere = try await contains(name) { lookup = isThere ? (DurableFiles.areEqual(fetched, path) ? .same : .other) : .nothing }
+        if let isThere = try await contains(name) { lookup = isThere ? (Files.areEqual(fetched, path) ? .same : .other) : .nothing }
         guard !lookup.countsAsArchived(refusedFile: name) else { return }
         guard lookup == .other else {
             throw BastionError(

@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// `archive push`: archives the WAL that this node has and the archive lacks, whether or not its server runs.
 package struct ArchivePush: Sendable {
@@ -41,9 +42,7 @@ package struct ArchivePush: Sendable {
     package func run(as user: String) async throws(BastionError) -> Outcome {
         let wasRoot = try DataRestore.switchUser(to: user, owning: [])
         defer { if wasRoot { pgb_resume_root() } }
-        var template = Array("/tmp/pgbastion-recovery-XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw DurableFiles.failure("could not create a directory in", "/tmp") }
-        let work = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let work = try DurableFiles.makeTemporaryDirectory(named: "recovery")
         defer { TreeDeleter.deleteTemporary(directory: work) }
         var source = input
         source.dataDirectory = try sourceDirectory()
@@ -88,9 +87,9 @@ package struct ArchivePush: Sendable {
         let files = try await pending.files(checksAll: checksAll, includesReceived: isClusterStopped, includesReady: switched == nil)
         for areHistories in [true, false] {
             for file in files.due where file.hasSuffix(".history") == areHistories {
-                note("archiving \(DurableFiles.name(of: file))")
+                note("archiving \(Paths.name(of: file))")
                 try await archive.push(file, mayBeRecycled: server != nil)
-                outcome.archived.append(DurableFiles.name(of: file))
+                outcome.archived.append(Paths.name(of: file))
             }
             if server == nil { try ArchiverHold(input: source).end() }
         }

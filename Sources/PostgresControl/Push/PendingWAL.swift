@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Finds the files of one data directory that the archive lacks.
 struct PendingWAL {
@@ -15,8 +16,8 @@ struct PendingWAL {
     func files(checksAll: Bool, includesReceived: Bool, includesReady: Bool) async throws(BastionError) -> (
         due: [String], received: [String]
     ) {
-        let names = try DurableFiles.list(source.walDirectory) ?? []
-        let marks = Set(try DurableFiles.list(source.walDirectory + "/archive_status") ?? [])
+        let names = try Files.list(source.walDirectory) ?? []
+        let marks = Set(try Files.list(source.walDirectory + "/archive_status") ?? [])
         var due = Set(includesReady ? ArchiveBacklog(files: names, statusFiles: Array(marks)).ready : [])
         var received: [String] = []
         // A history file above this node's timeline may only reserve a number.
@@ -33,9 +34,9 @@ struct PendingWAL {
             }
             if includesReceived || isBehindArchived { due.insert(name) } else { received.insert(name, at: 0) }
         }
-        let setAside = (try DurableFiles.list(source.unarchivedWAL) ?? []).filter { ArchiveBacklog.isWALFile(name: $0) }
+        let setAside = (try Files.list(source.unarchivedWAL) ?? []).filter { ArchiveBacklog.isWALFile(name: $0) }
         let paths = due.map { source.walDirectory + "/" + $0 } + setAside.map { source.unarchivedWAL + "/" + $0 }
-        let sorted = paths.sorted { DurableFiles.name(of: $0) < DurableFiles.name(of: $1) }
+        let sorted = paths.sorted { Paths.name(of: $0) < Paths.name(of: $1) }
         // D59: from the top, so that the sequence of history files never ends on a placeholder.
         return (sorted.filter { $0.hasSuffix(".history") }.reversed() + sorted.filter { !$0.hasSuffix(".history") }, received)
     }
@@ -48,7 +49,7 @@ struct PendingWAL {
             control.file.state == .shutDown && control.file.checkpointLSN.rawValue == segment.number * bytes + WALAddress.longHeader
         guard end.lsn.rawValue % bytes > WALAddress.longHeader, !isOnlyCheckpoint else { return nil }
         let name = segment.name(segmentBytes: bytes)
-        let isArchived = try await archive.contains(name) ?? DurableFiles.exists("\(source.walDirectory)/archive_status/\(name).done")
+        let isArchived = try await archive.contains(name) ?? Files.exists("\(source.walDirectory)/archive_status/\(name).done")
         return isArchived ? nil : name
     }
 

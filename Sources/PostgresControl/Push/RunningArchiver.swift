@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Lets a running primary archive its own WAL, and waits for it.
 struct RunningArchiver: Sendable {
@@ -56,8 +57,8 @@ struct RunningArchiver: Sendable {
     }
 
     private func ready() throws(BastionError) -> [String] {
-        let marks = try DurableFiles.list(input.walDirectory + "/archive_status") ?? []
-        return ArchiveBacklog(files: try DurableFiles.list(input.walDirectory) ?? [], statusFiles: marks).ready
+        let marks = try Files.list(input.walDirectory + "/archive_status") ?? []
+        return ArchiveBacklog(files: try Files.list(input.walDirectory) ?? [], statusFiles: marks).ready
     }
 
     /// At least three columns; a missing one or NULL is empty.

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Runs the readiness check in a new session: when the server or one of its configuration files has changed, and otherwise seldom.
 /// It has a queue of its own, so a hung tablespace delays no health check.

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// The programs, libraries, keys and directories that a running server has already opened, and needs again at its next start.
 struct StartRequirements {
@@ -22,17 +23,17 @@ struct StartRequirements {
     }
 
     private var program: [String] {
-        access(input.program("postgres"), X_OK) == 0 ? [] : ["\(input.program("postgres")) is missing or not executable"]
+        Files.isExecutable(input.program("postgres")) ? [] : ["\(input.program("postgres")) is missing or not executable"]
     }
 
     private var dataDirectoryMode: [String] {
-        guard let status = StartRequirements.status(of: input.dataDirectory), status.st_mode & 0o027 != 0 else { return [] }
+        guard let status = FileStatus(of: input.dataDirectory), status.permissions & 0o027 != 0 else { return [] }
         return ["data directory \(input.dataDirectory) has invalid permissions; they must be 0700 or 0750"]
     }
 
     /// libpq ignores a password file that others may read.
     private var passfile: [String] {
-        [input.passfile, input.jobPassfile].filter { (StartRequirements.status(of: $0)?.st_mode ?? 0) & 0o077 != 0 }
+        [input.passfile, input.jobPassfile].filter { (FileStatus(of: $0)?.permissions ?? 0) & 0o077 != 0 }
             .map { "password file \($0) has group or world access and is ignored; permissions must be 0600" }
     }
 
@@ -50,10 +51,11 @@ struct StartRequirements {
             ("ssl_cert_file", nextValues["ssl_cert_file"] ?? "server.crt"), ("ssl_key_file", key),
             ("ssl_ca_file", nextValues["ssl_ca_file"] ?? ""), ("ssl_crl_file", nextValues["ssl_crl_file"] ?? ""),
         ]
-        let unreadable: [String] = files.filter { !$0.path.isEmpty && access(absolute(path: $0.path), R_OK) != 0 }
+        let unreadable: [String] = files.filter { !$0.path.isEmpty && !Files.isReadable(absolute(path: $0.path)) }
             .map { "\($0.setting) \(absolute(path: $0.path)) is missing or not readable" }
-        guard unreadable.isEmpty, let status = StartRequirements.status(of: key) else { return unreadable }
-        let isAccepted: Bool = status.st_uid == 0 ? status.st_mode & 0o037 == 0 : status.st_uid == geteuid() && status.st_mode & 0o077 == 0
+        guard unreadable.isEmpty, let status = FileStatus(of: key) else { return unreadable }
+        let isAccepted: Bool =
+            status.owner.user == 0 ? status.permissions & 0o037 == 0 : status.owner.user == geteuid() && status.permissions & 0o077 == 0
         return isAccepted ? [] : ["private key file \(key) must have permissions 0600, or 0640 if it is owned by root"]
     }
 
@@ -62,21 +64,16 @@ struct StartRequirements {
         let links: String = input.dataDirectory + "/pg_tblspc"
         var places: [(name: String, path: String)] = [("data directory \(input.dataDirectory)", input.dataDirectory)]
         do {
-            places += (try DurableFiles.list(links) ?? []).sorted().map { ("tablespace \(links)/\($0)", "\(links)/\($0)") }
+            places += (try Files.list(links) ?? []).sorted().map { ("tablespace \(links)/\($0)", "\(links)/\($0)") }
         } catch {
             return [error.message]
         }
         return places.compactMap { (place: (name: String, path: String)) -> String? in
-            guard access(place.path, W_OK) == 0 else { return "\(place.name) is not writable: \(String(cString: strerror(errno)))" }
-            let isFull: Bool = DurableFiles.freeBytes(at: place.path).map { $0 < StartRequirements.leastFreeBytes } ?? false
+            guard Files.isWritable(place.path) else { return "\(place.name) is not writable: \(SystemError.last.text)" }
+            let isFull: Bool = DiskSpace.freeBytes(at: place.path).map { $0 < StartRequirements.leastFreeBytes } ?? false
             return isFull ? "\(place.name) has no free space" : nil
         }
     }
 
     private func absolute(path: String) -> String { path.hasPrefix("/") ? path : input.dataDirectory + "/" + path }
-
-    private static func status(of path: String) -> stat? {
-        var status: stat = stat()
-        return stat(path, &status) == 0 ? status : nil
-    }
 }

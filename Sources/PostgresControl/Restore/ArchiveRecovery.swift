@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Replays archived WAL into a restored data directory and leaves it cleanly shut down, or says what is missing.
 ///
@@ -29,9 +30,7 @@ struct ArchiveRecovery: Sendable {
     func run() async throws(BastionError) -> (point: RecoveredPoint, rows: [[String?]]) {
         reporter.enter("recovering")
         // Short enough for a socket, whatever the data directory is called.
-        var template = Array("/tmp/pgbastion-recovery-XXXXXX".utf8CString)
-        guard mkdtemp(&template) != nil else { throw DurableFiles.failure("could not create a directory in", "/tmp") }
-        let work = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let work = try DurableFiles.makeTemporaryDirectory(named: "recovery")
         do {
             let result = try await recover(with: try await makeServer(in: work))
             try TreeDeleter(input).delete(generated: work, reason: "the temporary files of an archive recovery")
@@ -47,7 +46,7 @@ struct ArchiveRecovery: Sendable {
         let names = ArchiveRecovery.inheritedSettings.union(isScratch ? [] : ["shared_buffers"])
         let inherited = OperatorSettings.entries(of: names, in: ConfigurationLayout(input, major: major, copy: directory).configFile)
         let files = [
-            "postgresql.conf": inherited.map { "\($0.name) = \(SettingsFile.quoted($0.value))\n" }.joined(),
+            "postgresql.conf": inherited.map { "\($0.name) = \(SettingsText.quoted($0.value))\n" }.joined(),
             "pg_hba.conf": "local all all trust\n", "pg_ident.conf": "",
         ]
         for (name, text) in files { try DurableFiles.write(text, to: work + "/" + name, lasting: false) }
@@ -69,8 +68,8 @@ struct ArchiveRecovery: Sendable {
 
     private func recover(with server: RecoveryServer) async throws(BastionError) -> (point: RecoveredPoint, rows: [[String?]]) {
         let signal = directory + "/recovery.signal"
-        if !DurableFiles.exists(signal) { try DurableFiles.write(settings.startsTimeline ? "" : RecoverySettings.ownSignal, to: signal) }
-        let lastStart = try DurableFiles.read(directory + "/postmaster.opts")
+        if !Files.exists(signal) { try DurableFiles.write(settings.startsTimeline ? "" : RecoverySettings.ownSignal, to: signal) }
+        let lastStart = try Files.read(directory + "/postmaster.opts")
         try await server.archive.bridgeTimelineGaps(after: try await control().file.timeline)
         var segments: Set<UInt64> = []
         let end = settings.target == nil ? try await replayAll(server, &segments) : try await replayToTarget(server, &segments)
@@ -102,7 +101,7 @@ struct ArchiveRecovery: Sendable {
         guard lsn > .zero else { throw failure.inconsistent(segment: segment) }
         // What an operator restored into a member continues by streaming, and a cold copy may precede all archived WAL.
         guard !failure.isInPlace, settings.target == nil, settings.restoreCommand != nil, segments.isEmpty,
-            DurableFiles.exists(directory + "/backup_label.old")
+            Files.exists(directory + "/backup_label.old")
         else { return }
         throw failure.emptyArchive(lsn: lsn, segment: segment)
     }
@@ -133,7 +132,7 @@ struct ArchiveRecovery: Sendable {
             guard let end, log.succeeded else { throw failure.explain(log) }
             if end.lsn != nil { return end }
             // PostgreSQL renames the label when it has read the backup's checkpoint.
-            guard try await control().awaitsBackupEnd || DurableFiles.exists(directory + "/backup_label") else {
+            guard try await control().awaitsBackupEnd || Files.exists(directory + "/backup_label") else {
                 // Consistent, but open subtransactions keep a hot standby closed.
                 if query == nil { return end }
                 return try await promoteAtEnd(server)
@@ -173,7 +172,7 @@ struct ArchiveRecovery: Sendable {
     private func control() async throws(BastionError) -> ControlData { try await ControlData(directory: directory, input: input) }
 
     private func backupStart() throws(BastionError) -> String? {
-        let label = try DurableFiles.read(directory + "/backup_label.old") ?? ""
+        let label = try Files.read(directory + "/backup_label.old") ?? ""
         return label.firstMatch(of: /START TIME: (\S+ \S+) (?:UTC|GMT|([+-]\d+))/)
             .flatMap { TypedTime.milliseconds("\($0.1)\($0.2 ?? "")") }.map { WallTime.text(milliseconds: $0) }
     }

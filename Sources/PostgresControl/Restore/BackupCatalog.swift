@@ -1,5 +1,6 @@
 import ClusterModel
 import FoundationEssentials
+import Host
 
 /// Asks pgBackRest or Barman which tablespaces a backup has. Both tools restore an unmapped tablespace to its original location, and
 /// reject a mapping for one that the backup lacks.
@@ -21,8 +22,8 @@ enum BackupCatalog {
     static func backup(for plan: RestorePlan, tool: CopyTool) async throws(BastionError) -> Backup? {
         let command = plan.method.command
         guard plan.method.mapsTablespaces else { return nil }
-        if command.first.map(DurableFiles.name(of:)) == "pgbackrest" { return try await pgBackRest(plan, tool: tool) }
-        guard let verb = command.firstIndex(of: "recover"), command[..<verb].contains(where: { DurableFiles.name(of: $0) == "barman" }),
+        if command.first.map(Paths.name(of:)) == "pgbackrest" { return try await pgBackRest(plan, tool: tool) }
+        guard let verb = command.firstIndex(of: "recover"), command[..<verb].contains(where: { Paths.name(of: $0) == "barman" }),
             let backup = command.firstIndex(where: { $0.hasPrefix("{backup") }), backup > verb
         else { return nil }
         let lines = try await tool.output(of: command[..<verb].dropFirst() + ["show-backup", command[backup - 1], plan.backup ?? "latest"])

@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// Runs the program of a `CopyMethod`, and validates the data directory that it delivers.
 struct CopyTool: Sendable {
@@ -32,13 +33,13 @@ struct CopyTool: Sendable {
         self.version = version
         deleter = TreeDeleter(input)
         values = input.placeholders(method, directory)
-        program = DurableFiles.name(of: path)
-        runner = ProgramRunner(binDirectory: DurableFiles.parent(of: path), environment: environment)
+        program = Paths.name(of: path)
+        runner = ProgramRunner(binDirectory: Paths.parent(of: path), environment: environment)
     }
 
     /// nil if the method's program is installed.
     static func missingProgram(of method: CopyMethod, input: PostgresSettingsInput) async throws(BastionError) -> String? {
-        guard !method.isBaseBackup else { return access(input.program("pg_basebackup"), X_OK) == 0 ? nil : input.program("pg_basebackup") }
+        guard !method.isBaseBackup else { return Files.isExecutable(input.program("pg_basebackup")) ? nil : input.program("pg_basebackup") }
         let major: Int = try await installedVersion(input: input).major
         let environment: [String: String] = try ServerEnvironment.forCopy(input, major: major, owner: input.dataDirectory)
         let name: String = method.command.first ?? ""
@@ -56,19 +57,19 @@ struct CopyTool: Sendable {
     private static func locate(program name: String, environment: [String: String]) -> String? {
         let folders = (environment["PATH"] ?? "").split(separator: ":") + ["/usr/local/bin", "/usr/bin", "/bin"]
         let candidates: [String] = name.hasPrefix("/") ? [name] : folders.map { "\($0)/\(name)" }
-        return candidates.first { access($0, X_OK) == 0 }
+        return candidates.first { Files.isExecutable($0) }
     }
 
     /// Tells the program to restore a tablespace into `path`.
     mutating func map(oid: String, name: String?, to path: String) throws(BastionError) {
         try DurableFiles.makeDirectory(path)
         values[.tablespace, default: []].append("\(oid)=\(path)")
-        if let name { values[.namedTablespace, default: []].append(ArchiveCommand.quoted("\(name):\(path)")) }
+        if let name { values[.namedTablespace, default: []].append(ShellWord.quoted("\(name):\(path)")) }
     }
 
     /// Whether `location` holds a tablespace of this PostgreSQL version.
     func isOccupied(_ location: String) throws(BastionError) -> Bool {
-        (try DurableFiles.list(location) ?? []).contains { $0.hasPrefix("PG_\(version.major)_") }
+        (try Files.list(location) ?? []).contains { $0.hasPrefix("PG_\(version.major)_") }
     }
 
     /// A program that is given no mapping restores tablespaces to their original locations.
@@ -102,7 +103,7 @@ struct CopyTool: Sendable {
         guard hasSpace() else {
             throw BastionError(
                 .preconditionFailed,
-                "method \"\(method.name)\" was stopped: almost no free space is left in \"\(DurableFiles.parent(of: directory))\"",
+                "method \"\(method.name)\" was stopped: almost no free space is left in \"\(Paths.parent(of: directory))\"",
                 hint: "remove quarantined directories or enlarge the disk")
         }
         guard !deadline.isOver else {
@@ -116,7 +117,7 @@ struct CopyTool: Sendable {
     /// Safety: `link-all` and `link-map` in pgBackRest's configuration or environment aim a restore at the directories of the live
     /// server, which `delta` then overwrites. Only the method's own command may ask for links.
     static func linkOptions(for command: [String]) -> [String] {
-        guard command.first.map(DurableFiles.name(of:)) == "pgbackrest", command.contains("restore") else { return [] }
+        guard command.first.map(Paths.name(of:)) == "pgbackrest", command.contains("restore") else { return [] }
         // pgBackRest rejects an option that is given twice.
         let given: [Substring] = command.compactMap { $0.prefixMatch(of: /--(?:no-|reset-)?(link-all|link-map)/)?.1 }
         return (given.contains("link-all") ? [] : ["--no-link-all"]) + (given.contains("link-map") ? [] : ["--reset-link-map"])
@@ -131,11 +132,11 @@ struct CopyTool: Sendable {
 
     /// At its first start PostgreSQL would point all links back to the locations in `tablespace_map`. Links that the program made win.
     private func applyTablespaceMap() throws(BastionError) {
-        for line in (try DurableFiles.read(directory + "/tablespace_map") ?? "").split(separator: "\n") {
+        for line in (try Files.read(directory + "/tablespace_map") ?? "").split(separator: "\n") {
             guard let match = line.wholeMatch(of: /(\d+) (\/.*)/) else { continue }
             let link = "\(directory)/pg_tblspc/\(match.1)"
             let mapped = values[.tablespace]?.first { $0.hasPrefix(match.1 + "=") }?.dropFirst(match.1.count + 1)
-            guard !DurableFiles.exists(link) else { continue }
+            guard !Files.exists(link) else { continue }
             let isMapped = try isOccupied(String(mapped ?? ""))
             try DurableFiles.link(link, to: String(isMapped ? mapped ?? match.2 : match.2))
         }
@@ -149,9 +150,9 @@ struct CopyTool: Sendable {
             BastionError(.corrupt, "method \"\(method.name)\" delivered no usable data directory", detail: reason, hint: hint)
         }
         for name in ["PG_VERSION", "global/pg_control", "global/pg_filenode.map", "base", "pg_xact", "pg_wal"] {
-            guard DurableFiles.exists(directory + "/" + name) else { throw refusal("\"\(name)\" is missing") }
+            guard Files.exists(directory + "/" + name) else { throw refusal("\"\(name)\" is missing") }
         }
-        if let foreign = DurableFiles.foreign(in: directory) {
+        if let foreign = Files.foreign(in: directory) {
             throw refusal(
                 "\"\(foreign)\" belongs to another user", hint: "let the program run as \(PostgresSettingsInput.serviceUser.name)")
         }
@@ -164,7 +165,7 @@ struct CopyTool: Sendable {
             throw refusal("pg_controldata cannot read it")
         }
         let control = try ControlData(result.text).file
-        guard control.state == .shutDown || control.state == .shutDownInRecovery || DurableFiles.exists(directory + "/backup_label") else {
+        guard control.state == .shutDown || control.state == .shutDownInRecovery || Files.exists(directory + "/backup_label") else {
             throw refusal("it has no backup_label: it is a copy of files that were in use")
         }
         if let expected, control.systemIdentifier != expected {
@@ -181,16 +182,16 @@ struct CopyTool: Sendable {
         for name in ["postmaster.pid", "postmaster.opts", "recovery.signal", "standby.signal", "recovery.conf"] {
             try DurableFiles.remove(directory + "/" + name)
         }
-        for name in try DurableFiles.list(directory + "/pg_replslot") ?? [] {
+        for name in try Files.list(directory + "/pg_replslot") ?? [] {
             try deleter.delete(slot: name, dataDirectory: directory, reason: "a slot of the backup's source")
         }
-        guard chmod(directory, 0o700) == 0 else { throw DurableFiles.failure("could not chmod", directory) }
+        guard FileEntry(directory).setMode(0o700) else { throw DurableFiles.failure("could not chmod", directory) }
     }
 
     /// Barman sets `archive_command = false` in the files it restores, and keeps the originals beside them.
     func undoConfigurationEdits() throws(BastionError) {
-        guard DurableFiles.exists(directory + "/.barman-recover.info") else { return }
-        for path in [directory + "/postgresql.conf", directory + "/postgresql.auto.conf"] where DurableFiles.exists(path + ".origin") {
+        guard Files.exists(directory + "/.barman-recover.info") else { return }
+        for path in [directory + "/postgresql.conf", directory + "/postgresql.auto.conf"] where Files.exists(path + ".origin") {
             try DurableFiles.move(path + ".origin", to: path)
         }
     }
@@ -198,9 +199,9 @@ struct CopyTool: Sendable {
     /// Moves the copy's WAL to a disk of its own.
     func moveWAL(to target: String) throws(BastionError) {
         let wal = directory + "/pg_wal"
-        guard DurableFiles.linkTarget(wal) != DurableFiles.resolved(target) else { return }
+        guard Paths.linkTarget(wal) != Paths.resolved(target) else { return }
         try DurableFiles.makeDirectory(target)
-        for name in try DurableFiles.list(wal) ?? [] { try DurableFiles.copy(wal + "/" + name, to: target + "/" + name) }
+        for name in try Files.list(wal) ?? [] { try DurableFiles.copy(wal + "/" + name, to: target + "/" + name) }
         try deleter.delete(OwnedPath(walOfCopy: directory), reason: "the WAL was copied to \"\(target)\"")
         try DurableFiles.link(wal, to: target)
     }

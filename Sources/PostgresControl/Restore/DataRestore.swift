@@ -1,6 +1,7 @@
 import CLinux
 import ClusterModel
 import Glibc
+import Host
 
 /// Restores a backup with a configured method and recovers it to its target. The daemon and the offline commands both use it.
 package struct DataRestore: Sendable {
@@ -39,9 +40,9 @@ package struct DataRestore: Sendable {
     /// Fills the missing or empty data directory and leaves it shut down. After a failure it is as empty as before.
     package func intoDataDirectory(progress: @escaping @Sendable (JobReport) -> Void) async throws(BastionError) -> RecoveredPoint {
         try requireEmpty(input.dataDirectory)
-        let parent = DurableFiles.parent(of: input.dataDirectory)
+        let parent = Paths.parent(of: input.dataDirectory)
         let wasRoot = try DataRestore.switchUser(
-            to: user, owning: [input.stateDirectory, parent, input.dataDirectory].filter { !DurableFiles.exists($0) })
+            to: user, owning: [input.stateDirectory, parent, input.dataDirectory].filter { !Files.exists($0) })
         defer { if wasRoot { pgb_resume_root() } }
         return try await intoDataDirectory(reporter: JobReporter(kind: "restore", progress))
     }
@@ -54,7 +55,7 @@ package struct DataRestore: Sendable {
         let wasRoot = try DataRestore.switchUser(to: user, owning: [directory])
         defer { if wasRoot { pgb_resume_root() } }
         try DurableFiles.makeDirectory(directory)
-        let scratch = DurableFiles.resolved(directory)
+        let scratch = Paths.resolved(directory)
         let reporter = JobReporter(kind: "restore", progress)
         var tool = try await CopyTool(plan.method, into: scratch + "/data", input: input, owner: scratch)
         if let backup = try await BackupCatalog.backup(for: plan, tool: tool) {
@@ -63,7 +64,7 @@ package struct DataRestore: Sendable {
         } else {
             let live = try OutsidePlace.all(of: input.dataDirectory).filter { $0.name != "pg_wal" }
             if !plan.method.mapsTablespaces { try tool.requireUnoccupied(live.map(\.path)) }
-            for oid in live.map({ DurableFiles.name(of: $0.name) }) { try tool.map(oid: oid, name: nil, to: "\(scratch)/\(oid)") }
+            for oid in live.map({ Paths.name(of: $0.name) }) { try tool.map(oid: oid, name: nil, to: "\(scratch)/\(oid)") }
         }
         let settings = try await fetch(with: tool, reporter: reporter)
         if let outside = try OutsidePlace.all(of: tool.directory).first(where: { !$0.path.hasPrefix(scratch + "/") }) {
@@ -91,7 +92,7 @@ package struct DataRestore: Sendable {
             if backup == nil { try requireTablespaces(of: tool, writtenSince: start) }
             if let wal = staged.walDirectory { try tool.moveWAL(to: wal) }
             // PostgreSQL syncs an online backup itself when it starts.
-            if !DurableFiles.exists(staged.path + "/backup_label") { try tool.flush() }
+            if !Files.exists(staged.path + "/backup_label") { try tool.flush() }
             var recovery = ArchiveRecovery(input: input, directory: staged.path, settings: settings, reporter: reporter)
             recovery.setAside = try await SetAsideWAL(input, control: try await ControlData(directory: staged.path, input: input))
             let point = try await recovery.run().point
@@ -116,10 +117,10 @@ package struct DataRestore: Sendable {
         let nextCount = LiveValue(Deadline.after(.seconds(1)))
         try await tool.run(reporter: reporter) {
             if nextCount.value.isOver {
-                reporter.noteCopied(DurableFiles.usedBytes(directory))
+                reporter.noteCopied(DiskSpace.usedBytes(directory))
                 nextCount.value = .after(.seconds(5))
             }
-            return DurableFiles.freeBytes(at: directory) ?? .max >= 64 << 20
+            return DiskSpace.freeBytes(at: directory) ?? .max >= 64 << 20
         }
         try await tool.validate(systemIdentifier: expectedSystemIdentifier)
         let files = [
@@ -157,9 +158,9 @@ package struct DataRestore: Sendable {
     private func settle(_ place: OutsidePlace, tool: CopyTool, reporter: JobReporter) throws(BastionError) {
         let (copy, link) = (place.aside("init"), tool.directory + "/" + place.name)
         // Dropped during replay.
-        guard DurableFiles.linkTarget(link) == DurableFiles.resolved(copy) else { return try deleteStagedTablespace(in: place) }
+        guard Paths.linkTarget(link) == Paths.resolved(copy) else { return try deleteStagedTablespace(in: place) }
         guard try tool.isOccupied(place.path) else { return try place.settle(copy, of: tool.directory) }
-        let location = DurableFiles.unused(place.path + "/restored-" + input.timestamp())
+        let location = Paths.unused(place.path + "/restored-" + input.timestamp())
         try DurableFiles.move(copy, to: location)
         try DurableFiles.link(link, to: location)
         reporter.read("\"\(place.path)\" holds other data: the tablespace was restored to \"\(location)\"")
@@ -168,9 +169,8 @@ package struct DataRestore: Sendable {
     /// A program that copies only the links leaves them pointing to the backup itself, or to another server's files.
     private func requireTablespaces(of tool: CopyTool, writtenSince start: Int) throws(BastionError) {
         for place in try OutsidePlace.all(of: tool.directory) where place.name != "pg_wal" {
-            let name = (try DurableFiles.list(place.path) ?? []).first { $0.hasPrefix("PG_\(tool.version.major)_") }
-            var status = stat()
-            guard let name, stat(place.path + "/" + name, &status) == 0, status.st_ctim.tv_sec >= start else {
+            let name = (try Files.list(place.path) ?? []).first { $0.hasPrefix("PG_\(tool.version.major)_") }
+            guard let name, let status = FileStatus(of: place.path + "/" + name), status.changed.tv_sec >= start else {
                 throw misplaced(place, detail: "the method did not create the files there")
             }
         }
@@ -188,7 +188,7 @@ package struct DataRestore: Sendable {
     private func disableArchiving(in directory: String) throws(BastionError) {
         try AutoConfiguration.delete(["archive_mode"], in: directory)
         let path = directory + "/postgresql.auto.conf"
-        try DurableFiles.update((try DurableFiles.read(path) ?? "") + "\narchive_mode = 'off'\n", at: path)
+        try DurableFiles.update((try Files.read(path) ?? "") + "\narchive_mode = 'off'\n", at: path)
         try DurableFiles.write("", to: input.restoredMark)
     }
 
@@ -203,12 +203,14 @@ package struct DataRestore: Sendable {
     /// As root: creates the directories for `user`, switches to that user and returns true.
     static func switchUser(to user: String, owning directories: [String]) throws(BastionError) -> Bool {
         guard geteuid() == 0 else { return false }
-        guard let entry = getpwnam(user)?.pointee else {
+        guard let account = UserAccount(name: user) else {
             throw BastionError(.invalidConfiguration, "cannot restore as user \"\(user)\": no such user", hint: "install PostgreSQL first")
         }
         for directory in directories {
             try DurableFiles.makeDirectory(directory, mode: 0o750)
-            guard lchown(directory, entry.pw_uid, entry.pw_gid) == 0 else { throw DurableFiles.failure("could not chown", directory) }
+            guard FileEntry(directory).setOwner(account.owner, followingLink: false) else {
+                throw DurableFiles.failure("could not chown", directory)
+            }
         }
         guard pgb_suspend_root(user) == 0 else { throw DurableFiles.failure("could not switch to user", user) }
         return true

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// A shell script around `restore_command`. PostgreSQL takes every exit status up to 125 for the end of the archive; the script exits
 /// with 1 only if the file is not there, and with 255 on an error, which aborts recovery.
@@ -55,7 +56,7 @@ struct FetchScript: Sendable {
         [ "$size" = \#(segmentBytes) ] || fail archive-damage "$1 has $size bytes instead of \#(segmentBytes)"
         # Replay of CREATE TABLESPACE writes to the original location, whatever is there.
         ln -sf "$PWD/$2" "$work/$1"
-        \#(ArchiveCommand.quoted(binDirectory + "/pg_waldump")) -r Tablespace "$work/$1" 2>/dev/null |
+        \#(ShellWord.quoted(binDirectory + "/pg_waldump")) -r Tablespace "$work/$1" 2>/dev/null |
             sed -n 's/.*desc: CREATE \([0-9]*\) "\(\/.*\)"$/\1 \2/p' >"$work/created"
         rm "$work/$1"
         while read -r oid location; do
@@ -77,7 +78,7 @@ struct FetchScript: Sendable {
         // Without --partial Barman withholds the segment it was streaming, which has the last commits.
         let command = restoreCommand.replacing(/^\S*barman-wal-restore\s/) { "\($0.output)--partial " }
         let arguments: [Substring: String] = ["%f": "'\"$1\"'", "%p": "'\"$2\"'", "%r": "'\"$3\"'"]
-        return ArchiveCommand.quoted(command).replacing(/%[fpr%]/) { arguments[$0.output] ?? "%" }
+        return ShellWord.quoted(command).replacing(/%[fpr%]/) { arguments[$0.output] ?? "%" }
     }
 
     /// A shell condition that holds if the failed command means "no such file in the archive".

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// One run of a private PostgreSQL server that replays WAL. It listens only on a socket in a private directory, and never archives.
 struct RecoveryServer: Sendable {
@@ -116,7 +117,9 @@ struct RecoveryServer: Sendable {
     }
 
     private func shutDown() {
-        if RecoveryServer.runs(in: input.dataDirectory), let pid = DataDirectory.postmasterPID(input.dataDirectory) { kill(pid, SIGINT) }
+        if RecoveryServer.runs(in: input.dataDirectory), let pid = DataDirectory.postmasterPID(input.dataDirectory) {
+            HostProcess(pid: pid).signal(SIGINT)
+        }
     }
 
     static func runs(in directory: String) -> Bool {

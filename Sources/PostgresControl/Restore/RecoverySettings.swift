@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// What one archive recovery is asked to do. No other recovery setting of the machine or the backup has any effect on it.
 struct RecoverySettings: Sendable {
@@ -48,8 +49,8 @@ extension RecoverySettings {
         let autoFile = directory + "/postgresql.auto.conf"
         var entries = [configFile, autoFile].flatMap { OperatorSettings.entries(of: RecoverySettings.names, in: $0) }
         let command = entries.last { $0.name == "restore_command" && !$0.value.isEmpty }
-        let signal = try DurableFiles.read(directory + "/recovery.signal")
-        let isStandby = DurableFiles.exists(directory + "/standby.signal")
+        let signal = try Files.read(directory + "/recovery.signal")
+        let isStandby = Files.exists(directory + "/standby.signal")
         guard signal.map({ $0 != RecoverySettings.ownSignal }) ?? isStandby else {
             // Without a signal file PostgreSQL ignores recovery settings: they are left over from an earlier restore.
             self.init(restoreCommand: fallbackCommand ?? command?.value)

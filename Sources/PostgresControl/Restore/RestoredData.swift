@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// A data directory that came from a backup: whether it still needs archive recovery, and where that recovery ended.
 struct RestoredData: Sendable {
@@ -22,9 +23,9 @@ struct RestoredData: Sendable {
     var pendingRecovery: PendingRecovery? {
         let directory = input.dataDirectory
         guard !DataDirectory.hasPostmaster(directory) else { return RecoveryServer.runs(in: directory) ? .running : nil }
-        if DurableFiles.exists(directory + "/recovery.signal") { return .signalFile }
+        if Files.exists(directory + "/recovery.signal") { return .signalFile }
         // A clone or rewind leaves a label too, and continues by streaming.
-        return DurableFiles.exists(directory + "/backup_label") && !DurableFiles.exists(input.markerFile) ? .backupLabel : nil
+        return Files.exists(directory + "/backup_label") && !Files.exists(input.markerFile) ? .backupLabel : nil
     }
 
     /// Recovers what an operator restored into the data directory; nil if that needs no recovery.
@@ -73,12 +74,12 @@ struct RestoredData: Sendable {
         let layout = layout(of: directory)
         if layout.configFile.hasPrefix(directory + "/") { try DurableFiles.remove(input.adoptedFile) }
         try AccessRuleFiles(input: input, layout: layout).writeFirstRules()
-        if !DurableFiles.exists(layout.configFile) { try DurableFiles.write("", to: layout.configFile) }
+        if !Files.exists(layout.configFile) { try DurableFiles.write("", to: layout.configFile) }
         try DurableFiles.write(try OwnJSON.encode(point, input.recoveredPointFile), to: input.recoveredPointFile)
     }
 
     func recordedPoint() throws(BastionError) -> RecoveredPoint? {
-        guard let text = try DurableFiles.read(input.recoveredPointFile) else { return nil }
+        guard let text = try Files.read(input.recoveredPointFile) else { return nil }
         return try OwnJSON.decode(RecoveredPoint.self, text, input.recoveredPointFile)
     }
 

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// The WAL in this node's former data directories. A restore uses a segment from there if the archive lacks it.
 struct SetAsideWAL: Sendable {
@@ -34,15 +35,15 @@ struct SetAsideWAL: Sendable {
     /// Safety: any other neighbor may be a test copy, whose WAL has the same names and other commits.
     static func dataDirectories(_ input: PostgresSettingsInput) throws(BastionError) -> [String] {
         let place = DataPlace(input.dataDirectory)
-        let (parent, prefix) = (DurableFiles.parent(of: place.path), DurableFiles.name(of: place.path) + ".before-pitr")
-        let renamed = place.isFixed ? [] : (try DurableFiles.list(parent) ?? []).filter { $0.hasPrefix(prefix) }.map { parent + "/" + $0 }
+        let (parent, prefix) = (Paths.parent(of: place.path), Paths.name(of: place.path) + ".before-pitr")
+        let renamed = place.isFixed ? [] : (try Files.list(parent) ?? []).filter { $0.hasPrefix(prefix) }.map { parent + "/" + $0 }
         let all = try (renamed + place.quarantined()).filter { hasRun($0) && !DataDirectory.hasPostmaster($0) }
         func lastWritten(_ directory: String) -> Int { FileStamp(directory + "/global/pg_control")?.seconds ?? 0 }
         return all.sorted { (lastWritten($0), $0) > (lastWritten($1), $1) }
     }
 
     /// A restore that was never started has no commits of its own, but may have a timeline that must not reach the archive.
-    static func hasRun(_ directory: String) -> Bool { DurableFiles.exists(directory + "/postmaster.opts") }
+    static func hasRun(_ directory: String) -> Bool { Files.exists(directory + "/postmaster.opts") }
 
     /// Makes the segments available to `FetchScript`.
     func link(in workDirectory: String, segmentBytes: UInt64) throws(BastionError) {
@@ -53,7 +54,7 @@ struct SetAsideWAL: Sendable {
 
     /// The segments that `FetchScript` took from here.
     func used(in workDirectory: String, segmentBytes: UInt64) throws(BastionError) -> Set<WALSegment> {
-        let log = try DurableFiles.read(workDirectory + "/" + FetchScript.localLog) ?? ""
+        let log = try Files.read(workDirectory + "/" + FetchScript.localLog) ?? ""
         return Set(log.split(separator: "\n").compactMap { WALSegment(name: String($0), segmentBytes: segmentBytes) })
     }
 
@@ -63,7 +64,7 @@ struct SetAsideWAL: Sendable {
         for (segment, path) in paths where used.contains(segment) && segment.number < end.rawValue / segmentBytes {
             try DurableFiles.makeDirectory(input.unarchivedWAL)
             try DurableFiles.copy(path, to: input.unarchivedWAL + "/.partial")
-            try DurableFiles.move(input.unarchivedWAL + "/.partial", to: input.unarchivedWAL + "/" + DurableFiles.name(of: path))
+            try DurableFiles.move(input.unarchivedWAL + "/.partial", to: input.unarchivedWAL + "/" + Paths.name(of: path))
         }
     }
 }

@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// A new data directory that is built beside its final place and renamed when it is complete (AG4).
 struct StagedDirectory: Sendable {
@@ -15,7 +16,7 @@ struct StagedDirectory: Sendable {
     init?(_ input: PostgresSettingsInput) throws(BastionError) {
         place = DataPlace(input.dataDirectory)
         try place.requireRights()
-        if DurableFiles.exists(place.path + "/" + DataPlace.madeName) {
+        if Files.exists(place.path + "/" + DataPlace.madeName) {
             try place.settle(place.path + "/" + DataPlace.madeName)
             return nil
         }
@@ -24,7 +25,7 @@ struct StagedDirectory: Sendable {
         self.input = input
         try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         try delete()
-        try DurableFiles.makeDirectory(DurableFiles.parent(of: path), mode: 0o755)
+        try DurableFiles.makeDirectory(Paths.parent(of: path), mode: 0o755)
         try DurableFiles.makeDirectory(input.ownDirectory)
         // These describe data that are gone.
         for file in [input.markerFile, input.recoveredPointFile] { try DurableFiles.remove(file) }

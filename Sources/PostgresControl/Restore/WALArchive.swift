@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// The WAL archive as one recovery sees it through its `FetchScript`: what was requested, what failed, and what lies beyond a gap.
 struct WALArchive: Sendable {
@@ -27,7 +28,7 @@ struct WALArchive: Sendable {
 
     /// The segments that were requested since `deleteRequestLog`, in order.
     func requests(lastBytes: Int = .max) throws(BastionError) -> [(segment: WALSegment, isRestored: Bool)] {
-        let log = (try DurableFiles.readBytes(workDirectory + "/requests") ?? []).suffix(lastBytes)
+        let log = (try Files.readBytes(workDirectory + "/requests") ?? []).suffix(lastBytes)
         return String(decoding: log, as: UTF8.self).split(separator: "\n").compactMap { line in
             WALSegment(name: String(line.prefix(24)), segmentBytes: script.segmentBytes).map { ($0, line.hasSuffix("restored")) }
         }
@@ -38,7 +39,7 @@ struct WALArchive: Sendable {
     /// Throws the reason for which the script aborted recovery, if it did.
     func checkErrors() throws(BastionError) {
         func reason(_ file: String) throws(BastionError) -> String? {
-            try DurableFiles.read(workDirectory + "/" + file)
+            try Files.read(workDirectory + "/" + file)
                 .map { Redactor().redact(text: $0).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
         }
         if let reason = try reason("archive-damage") {
@@ -53,7 +54,7 @@ struct WALArchive: Sendable {
                 hint: "this does not mean that WAL is missing: repair the access to the archive; "
                     + "a custom restore_command must exit with status 1 for a missing file")
         }
-        guard let location = try DurableFiles.read(workDirectory + "/tablespace-error")?.trimmedLine else { return }
+        guard let location = try Files.read(workDirectory + "/tablespace-error")?.trimmedLine else { return }
         throw BastionError(
             .preconditionFailed, "cannot recover the backup: its WAL creates a tablespace in \"\(location)\"",
             detail: script.allowsNewTablespaces ? "that directory already holds data" : "that is outside the scratch directory",
@@ -65,13 +66,13 @@ struct WALArchive: Sendable {
         var search = TimelineSearch(after: timeline)
         var bridged = timeline
         while let candidate = search.nextProbe {
-            let text = try await fetch(TimelineHistoryFile.name(candidate)) { path throws(BastionError) in try DurableFiles.read(path) ?? ""
+            let text = try await fetch(TimelineHistoryFile.name(candidate)) { path throws(BastionError) in try Files.read(path) ?? ""
             }
             search.record(finding: text.map { TimelineHistoryFile.isReservation($0) ? .placeholder : .history } ?? .nothing)
             guard search.newest == candidate else { continue }
             for skipped in (bridged.rawValue + 1)..<candidate.rawValue {
                 let path = dataDirectory + "/pg_wal/" + TimelineHistoryFile.name(TimelineID(skipped))
-                if !DurableFiles.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
+                if !Files.exists(path) { try DurableFiles.write(TimelineHistoryFile.reservation, to: path) }
             }
             bridged = candidate
         }
@@ -102,7 +103,7 @@ struct WALArchive: Sendable {
     /// Recovery keeps the history file of its target timeline in `pg_wal`.
     private func followedTimeline(atLeast requested: TimelineID) throws(BastionError) -> (TimelineID, [TimelineSwitch]) {
         let directory = dataDirectory + "/pg_wal"
-        for timeline in (try DurableFiles.list(directory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:)).sorted(by: >) {
+        for timeline in (try Files.list(directory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:)).sorted(by: >) {
             let history = try TimelineHistoryFile.read(timeline, in: directory)
             if timeline == requested || history.contains(where: { $0.timeline == requested }) { return (timeline, history) }
         }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Reads the facts of one server: SQL when it answers, else the control file. Blocking calls stay on its own queue.
 actor FactsReader {

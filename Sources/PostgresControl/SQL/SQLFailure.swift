@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Why a statement or a connection failed. Never carries SQL text or a secret.
 struct SQLFailure: Error, Sendable {

@@ -1,6 +1,7 @@
 import AccessRules
 import ClusterModel
 import Glibc
+import Host
 
 /// The operator's part of one server's `pg_hba.conf` and `pg_ident.conf`, and which version of the cluster's rules it came from.
 struct AccessRuleFiles: Sendable {
@@ -27,18 +28,18 @@ struct AccessRuleFiles: Sendable {
         if let version = DataDirectory.version(input.dataDirectory) { context.major = version.major }
         context.interfaces = AccessRuleFiles.interfaces()
         context.read = { path in
-            do throws(BastionError) { return try DurableFiles.read(path) } catch { return nil }
+            do throws(BastionError) { return try Files.read(path) } catch { return nil }
         }
         context.list = { directory in
-            do throws(BastionError) { return try DurableFiles.list(directory) } catch { return nil }
+            do throws(BastionError) { return try Files.list(directory) } catch { return nil }
         }
         return context
     }
 
     func operatorText() throws(BastionError) -> AccessText {
         AccessText(
-            hba: ManagedBlock.operatorText(of: try DurableFiles.read(layout.hbaFile) ?? ""),
-            ident: ManagedBlock.operatorText(of: try DurableFiles.read(layout.identFile) ?? ""))
+            hba: ManagedBlock.operatorText(of: try Files.read(layout.hbaFile) ?? ""),
+            ident: ManagedBlock.operatorText(of: try Files.read(layout.identFile) ?? ""))
     }
 
     /// What the files would say with `text` in them. Contains any passwords.
@@ -58,8 +59,8 @@ struct AccessRuleFiles: Sendable {
 
     /// The mark in the block travels with the file into a clone. The one in the state directory survives a file that was overwritten.
     func appliedMark() throws(BastionError) -> String? {
-        if let mark = ManagedBlock.mark(in: try DurableFiles.read(layout.hbaFile) ?? "") { return mark }
-        return try DurableFiles.read(markFile)
+        if let mark = ManagedBlock.mark(in: try Files.read(layout.hbaFile) ?? "") { return mark }
+        return try Files.read(markFile)
     }
 
     func remember(mark: String) throws(BastionError) {
@@ -69,7 +70,7 @@ struct AccessRuleFiles: Sendable {
 
     /// For data that came without `pg_hba.conf`. The cluster's rules, if it has any, replace these before the server starts.
     func writeFirstRules() throws(BastionError) {
-        guard input.managesHBA, !DurableFiles.exists(layout.hbaFile) else { return }
+        guard input.managesHBA, !Files.exists(layout.hbaFile) else { return }
         try DurableFiles.remove(markFile)
         try DurableFiles.write(LocalConfiguration.firstRules, to: layout.hbaFile)
     }
@@ -80,8 +81,8 @@ struct AccessRuleFiles: Sendable {
         for (name, present, new) in [("pg_hba.conf", old.hba, text.hba), ("pg_ident.conf", old.ident ?? "", text.ident)] {
             guard let new, new != present, !present.isEmpty else { continue }
             try DurableFiles.makeDirectory(copyDirectory)
-            try DurableFiles.write(present, to: DurableFiles.unused("\(copyDirectory)/\(name).\(input.timestamp())"))
-            for stale in (try DurableFiles.list(copyDirectory) ?? []).filter({ $0.hasPrefix(name) }).sorted().dropLast(Self.keptCopies) {
+            try DurableFiles.write(present, to: Paths.unused("\(copyDirectory)/\(name).\(input.timestamp())"))
+            for stale in (try Files.list(copyDirectory) ?? []).filter({ $0.hasPrefix(name) }).sorted().dropLast(Self.keptCopies) {
                 try DurableFiles.remove(copyDirectory + "/" + stale)
             }
         }
@@ -89,13 +90,13 @@ struct AccessRuleFiles: Sendable {
 
     // MARK: Trials
 
-    var isInTrial: Bool { DurableFiles.exists(originalFile) }
+    var isInTrial: Bool { Files.exists(originalFile) }
 
     /// PostgreSQL checks only the files that it uses, so others must be put in their place for a moment.
     func beginTrial(of text: AccessText) throws(BastionError) {
         let original: Original = Original(
-            hbaFile: layout.hbaFile, hba: try DurableFiles.read(layout.hbaFile) ?? "", identFile: layout.identFile,
-            ident: try DurableFiles.read(layout.identFile) ?? "")
+            hbaFile: layout.hbaFile, hba: try Files.read(layout.hbaFile) ?? "", identFile: layout.identFile,
+            ident: try Files.read(layout.identFile) ?? "")
         try DurableFiles.write(try OwnJSON.encode(original, originalFile), to: originalFile)
         try replace(file: layout.hbaFile, with: ManagedBlock.block(of: original.hba) + text.hba)
         if let ident = text.ident { try replace(file: layout.identFile, with: ManagedBlock.block(of: original.ident) + ident) }
@@ -103,9 +104,9 @@ struct AccessRuleFiles: Sendable {
 
     /// Puts the old files back, also after a crash in the middle of a trial.
     func endTrial() throws(BastionError) {
-        guard let text = try DurableFiles.read(originalFile) else { return }
+        guard let text = try Files.read(originalFile) else { return }
         let original: Original = try OwnJSON.decode(Original.self, text, originalFile)
-        for (file, text) in [(original.hbaFile, original.hba), (original.identFile, original.ident)] where DurableFiles.exists(file) {
+        for (file, text) in [(original.hbaFile, original.hba), (original.identFile, original.ident)] where Files.exists(file) {
             try replace(file: file, with: text)
         }
         try DurableFiles.remove(originalFile)

@@ -1,6 +1,7 @@
 import AccessRules
 import ClusterModel
 import Digests
+import Host
 
 /// A server's rules in force, as its node gives them to the other members.
 package struct PublishedAccess: Sendable, Hashable, Codable {
@@ -80,7 +81,7 @@ final class AccessWatch: Sendable {
         let known: State = state.value
         if let file = known.hbaFile, known.occasion == stoppedOccasion(hbaFile: file) { return }
         let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
-        guard DurableFiles.exists(layout.hbaFile) else { return }
+        guard Files.exists(layout.hbaFile) else { return }
         let occasion: Occasion = stoppedOccasion(hbaFile: layout.hbaFile)
         record(read(layout: layout, offersTLS: nil), for: occasion, layout: layout)
     }
@@ -97,7 +98,7 @@ final class AccessWatch: Sendable {
                 if hasChanged { try DurableFiles.write(try OwnJSON.encode(new, lastGoodFile), to: lastGoodFile, lasting: false) }
             case .failure(let error):
                 next.problem = error.message
-                guard next.current == nil, let text = try DurableFiles.read(lastGoodFile) else { break }
+                guard next.current == nil, let text = try Files.read(lastGoodFile) else { break }
                 next.current = try OwnJSON.decode(LocalAccess.self, text, lastGoodFile)
             }
         } catch {
@@ -111,7 +112,7 @@ final class AccessWatch: Sendable {
         let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
         let context: AuthContext = files.context
         do throws(BastionError) {
-            guard let text = try DurableFiles.read(layout.hbaFile) else {
+            guard let text = try Files.read(layout.hbaFile) else {
                 throw BastionError(.notFound, "\"\(layout.hbaFile)\" is missing")
             }
             let rules: [AccessRule] = try HBAParser.rules(text: text, path: layout.hbaFile, context: context)

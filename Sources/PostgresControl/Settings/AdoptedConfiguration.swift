@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// What the operator's own configuration said before pgbastion wrote to it (AG17), kept for every later start: the files,
 /// and the settings that the command line owns from then on.
@@ -19,7 +20,7 @@ struct AdoptedConfiguration: Codable, Sendable, Hashable {
     }
 
     static func read(_ path: String) throws(BastionError) -> AdoptedConfiguration? {
-        guard let text = try DurableFiles.read(path) else { return nil }
+        guard let text = try Files.read(path) else { return nil }
         return try OwnJSON.decode(AdoptedConfiguration.self, text, path)
     }
 

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Managed parameters that only the command line carries, kept beside the settings file: the server is started when nobody
 /// can be asked for them.
@@ -6,13 +7,13 @@ enum CommandLineFile {
     static func write(_ parameters: [String: String], _ input: PostgresSettingsInput) throws(BastionError) {
         let values = parameters.filter { PostgresParameterRules.commandLine.contains($0.key) }
         let lines = values.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)\n" }.joined()
-        guard try DurableFiles.read(input.commandLineFile) ?? "" != lines else { return }
+        guard try Files.read(input.commandLineFile) ?? "" != lines else { return }
         try DurableFiles.update(lines, at: input.commandLineFile)
     }
 
     static func read(_ input: PostgresSettingsInput) throws(BastionError) -> [String: String] {
         var values: [String: String] = [:]
-        for line in (try DurableFiles.read(input.commandLineFile) ?? "").split(separator: "\n") {
+        for line in (try Files.read(input.commandLineFile) ?? "").split(separator: "\n") {
             let parts = line.split(separator: "=", maxSplits: 1)
             guard parts.count == 2, PostgresParameterRules.commandLine.contains(String(parts[0])),
                 PostgresParameterRules.number(String(parts[1]), of: String(parts[0])) != nil

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Where the operator's configuration files lie (AG17).
 struct ConfigurationLayout: Sendable, Hashable {
@@ -23,7 +24,7 @@ struct ConfigurationLayout: Sendable, Hashable {
 
     private static func adopted(_ input: PostgresSettingsInput) -> AdoptedConfiguration? {
         do {
-            guard let adopted = try AdoptedConfiguration.read(input.adoptedFile), DurableFiles.exists(adopted.configFile),
+            guard let adopted = try AdoptedConfiguration.read(input.adoptedFile), Files.exists(adopted.configFile),
                 !adopted.configFile.hasPrefix(input.dataDirectory + "/")
             else { return nil }
             return adopted
@@ -34,17 +35,17 @@ struct ConfigurationLayout: Sendable, Hashable {
 
     private static func configFile(_ final: String, inside: String, major: Int) -> String {
         let standard = inside + "/postgresql.conf"
-        if let named = namedAtLastStart(final), named != final + "/postgresql.conf", DurableFiles.exists(named) { return named }
-        let debian = "/etc/postgresql/\(major)/\(DurableFiles.name(of: final))/postgresql.conf"
+        if let named = namedAtLastStart(final), named != final + "/postgresql.conf", Files.exists(named) { return named }
+        let debian = "/etc/postgresql/\(major)/\(Paths.name(of: final))/postgresql.conf"
         let useDebian =
-            !DurableFiles.exists(standard) && DurableFiles.exists(debian) && DurableFiles.exists(inside + "/PG_VERSION")
+            !Files.exists(standard) && Files.exists(debian) && Files.exists(inside + "/PG_VERSION")
         return useDebian ? debian : standard
     }
 
     /// `config_file` of the command line that PostgreSQL itself noted, in the form `"-c" "config_file=PATH"`.
     private static func namedAtLastStart(_ dataDirectory: String) -> String? {
         do {
-            guard let text = try DurableFiles.read(dataDirectory + "/postmaster.opts") else { return nil }
+            guard let text = try Files.read(dataDirectory + "/postmaster.opts") else { return nil }
             let mark = "config_file="
             let words = text.split(separator: "\"").filter { $0.hasPrefix(mark) || $0.hasPrefix("--" + mark) }
             return words.last.flatMap { word in word.firstIndex(of: "=").map { String(word[word.index(after: $0)...]) } }
@@ -71,33 +72,21 @@ struct ConfigurationLayout: Sendable, Hashable {
 private struct ConfigurationFile {
     let path: String
     let dataDirectory: String
-    private var values: [String: String] = [:]
+    private var text = SettingsText("")
 
     init(_ path: String, dataDirectory: String) {
         self.path = path
         self.dataDirectory = dataDirectory
-        do {
-            for line in (try DurableFiles.read(path) ?? "").split(separator: "\n") { read(line) }
-        } catch {
-            values = [:]  // Whoever writes to the file will say what is wrong with it.
-        }
-    }
-
-    private mutating func read(_ line: Substring) {
-        let text = String(line).trimmedLine
-        for name in ["hba_file", "ident_file"] where text.hasPrefix(name) {
-            let rest = text.dropFirst(name.count).drop { $0 == " " || $0 == "\t" || $0 == "=" }
-            guard rest.first == "'", let end = rest.dropFirst().firstIndex(of: "'") else { continue }
-            values[name] = String(rest[rest.index(after: rest.startIndex)..<end])
-        }
+        // Whoever writes to the file will say what is wrong with it.
+        do { text = try SettingsText(file: path) } catch { return }
     }
 
     /// PostgreSQL looks in the data directory when the file names no place; a file beside the configuration file is meant
     /// when only that one exists.
     func path(of name: String, standard: String) -> String {
-        if let value = values[name], value.hasPrefix("/") { return value }
-        let beside = DurableFiles.parent(of: path) + "/" + standard
+        if let value = text.value(of: name), value.hasPrefix("/") { return value }
+        let beside = Paths.parent(of: path) + "/" + standard
         let inside = dataDirectory + "/" + standard
-        return !DurableFiles.exists(inside) && DurableFiles.exists(beside) ? beside : inside
+        return !Files.exists(inside) && Files.exists(beside) ? beside : inside
     }
 }

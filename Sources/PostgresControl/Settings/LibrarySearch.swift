@@ -1,4 +1,5 @@
 import Glibc
+import Host
 
 /// Looks for loadable libraries where PostgreSQL does.
 struct LibrarySearch {
@@ -20,8 +21,5 @@ struct LibrarySearch {
         }.map { "library \"\($0)\" of \(setting) is not installed" }
     }
 
-    private func isFile(path: String) -> Bool {
-        var status: stat = stat()
-        return access(path, R_OK) == 0 && stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFDIR
-    }
+    private func isFile(path: String) -> Bool { Files.isReadable(path) && FileStatus(of: path)?.kind != .directory }
 }

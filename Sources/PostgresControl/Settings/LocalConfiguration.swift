@@ -1,6 +1,7 @@
 import AccessRules
 import ClusterModel
 import Glibc
+import Host
 
 /// Our marked parts of the operator's files: the end of `postgresql.conf`, one block each of `pg_hba.conf` and
 /// `pg_ident.conf`. Everything else in them is left as it is.
@@ -48,7 +49,7 @@ struct LocalConfiguration: Sendable {
 
     /// Whether this server's files carry our parts already.
     var isInPlace: Bool {
-        get throws(BastionError) { try DurableFiles.read(layout.configFile)?.contains(LocalConfiguration.includeMark) ?? false }
+        get throws(BastionError) { try Files.read(layout.configFile)?.contains(LocalConfiguration.includeMark) ?? false }
     }
 
     private func write(block: [String], operatorText: String, to path: String) throws(BastionError) {
@@ -98,14 +99,12 @@ struct LocalConfiguration: Sendable {
     private var isEnforced: Bool { presentBlock.contains("\nhostssl replication \(Self.word(input.replicationUser)) samehost ") }
 
     private var presentBlock: String {
-        do throws(BastionError) { return ManagedBlock.block(of: try DurableFiles.read(layout.hbaFile) ?? "") } catch { return "" }
+        do throws(BastionError) { return ManagedBlock.block(of: try Files.read(layout.hbaFile) ?? "") } catch { return "" }
     }
 
     /// Only when the operating system's user has another name than the superuser.
     var identRules: [String] {
-        guard let entry = getpwuid(geteuid()) else { return [] }
-        let user = String(cString: entry.pointee.pw_name)
-        guard user != input.superuser else { return [] }
+        guard let user = UserAccount.current?.name, user != input.superuser else { return [] }
         return [
             "\(LocalConfiguration.identMap) \(LocalConfiguration.word(user)) \(LocalConfiguration.word(input.superuser))"
         ]
@@ -126,35 +125,13 @@ struct LocalConfiguration: Sendable {
         return isAddress ? plain : "\"\(plain)\""
     }
 
-    static func mode(of path: String) -> mode_t {
-        var status = stat()
-        return stat(path, &status) == 0 ? status.st_mode & 0o777 : 0o600
-    }
+    static func mode(of path: String) -> mode_t { FileStatus(of: path).map { $0.permissions & 0o777 } ?? 0o600 }
 }
 
 /// Settings in `postgresql.auto.conf` would override the settings file.
 enum AutoConfiguration {
-    /// Names of `managed` that `text` sets, sorted.
-    static func overridden(_ text: String, managed: Set<String>) -> [String] {
-        Set(text.split(separator: "\n").compactMap(name)).intersection(managed).sorted()
-    }
-
-    /// The text without lines that set a managed name. Only while the server is stopped; else `ALTER SYSTEM RESET`.
-    static func removing(_ managed: Set<String>, from text: String) -> String {
-        text.split(separator: "\n", omittingEmptySubsequences: false)
-            .filter { line in name(line).map { !managed.contains($0) } ?? true }
-            .joined(separator: "\n")
-    }
-
-    /// Deletes settings from the file of a stopped server.
+    /// Deletes settings from the file of a stopped server; a running one needs `ALTER SYSTEM RESET`.
     static func delete(_ names: Set<String>, in dataDirectory: String) throws(BastionError) {
-        let path = dataDirectory + "/postgresql.auto.conf"
-        guard let text = try DurableFiles.read(path) else { return }
-        try DurableFiles.update(removing(names, from: text), at: path)
-    }
-
-    private static func name(_ line: Substring) -> String? {
-        guard !line.hasPrefix("#"), let equals = line.firstIndex(of: "=") else { return nil }
-        return String(line[..<equals]).trimmedLine.lowercased()
+        try SettingsText.edit(file: dataDirectory + "/postgresql.auto.conf") { $0.delete(settings: names) }
     }
 }

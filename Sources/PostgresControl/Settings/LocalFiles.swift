@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// D47: saves the node's own configuration and key files in the state directory while a rewind or a clone replaces them.
 struct LocalFiles: Sendable {
@@ -16,7 +17,7 @@ struct LocalFiles: Sendable {
 
     /// Keeps what an interrupted rewind saved: the data directory may hold the source's files by now.
     func save(beforeRewind: Bool) throws(BastionError) {
-        guard ![LocalFiles.identityFile, LocalFiles.rewindFile].allSatisfy({ DurableFiles.exists(saved + "/" + $0) }) else { return }
+        guard ![LocalFiles.identityFile, LocalFiles.rewindFile].allSatisfy({ Files.exists(saved + "/" + $0) }) else { return }
         try deleteSaved()
         try DurableFiles.makeDirectory(saved)
         try LocalFiles.copy(files: try files(in: input.dataDirectory), from: input.dataDirectory, to: saved)
@@ -40,7 +41,7 @@ struct LocalFiles: Sendable {
 
     /// The configuration of another cluster or major version does not apply to a copy. Damaged data count as this cluster's.
     func areSaved(forCopy directory: String) throws(BastionError) -> Bool {
-        guard let text = try DurableFiles.read(saved + "/" + LocalFiles.identityFile) else { return false }
+        guard let text = try Files.read(saved + "/" + LocalFiles.identityFile) else { return false }
         return zip(text.split(separator: " "), LocalFiles.identity(of: directory)).allSatisfy { $0 == "0" || $0 == $1 }
     }
 
@@ -55,7 +56,7 @@ struct LocalFiles: Sendable {
         let configured: [String] = [configFile, directory + "/postgresql.auto.conf"]
             .flatMap { OperatorSettings.entries(of: ["ssl_key_file"], in: $0) }.map(\.value)
         for name in (configured + ["server.key"]).compactMap({ LocalFileRule.relativePath(of: $0, dataDirectory: input.dataDirectory) }) {
-            if LocalFiles.type(of: directory + "/" + name) == S_IFREG { chmod(directory + "/" + name, 0o600) }
+            if LocalFiles.type(of: directory + "/" + name) == .file { FileEntry(directory + "/" + name).setMode(0o600) }
         }
     }
 
@@ -64,13 +65,13 @@ struct LocalFiles: Sendable {
         let layout: ConfigurationLayout = ConfigurationLayout(input, major: DataDirectory.version(directory)?.major ?? 0)
         var referenced: [String] = [layout.configFile, layout.hbaFile, layout.identFile, directory + "/postgresql.auto.conf"]
             .flatMap { OperatorSettings.entries(of: LocalFileRule.pathSettings, in: $0) }.map(\.value)
-        if access(layout.hbaFile, R_OK) == 0 { referenced += LocalFileRule.nameLists(inHBA: try DurableFiles.read(layout.hbaFile) ?? "") }
+        if Files.isReadable(layout.hbaFile) { referenced += LocalFileRule.nameLists(inHBA: try Files.read(layout.hbaFile) ?? "") }
         let rule: LocalFileRule = LocalFileRule(referencedPaths: referenced, dataDirectory: directory)
-        return try LocalFiles.expand(names: (try DurableFiles.list(directory) ?? []).filter { rule.includes(name: $0) }, in: directory)
+        return try LocalFiles.expand(names: (try Files.list(directory) ?? []).filter { rule.includes(name: $0) }, in: directory)
     }
 
     private func savedFiles() throws(BastionError) -> [String] {
-        let names: [String] = (try DurableFiles.list(saved) ?? []).filter { $0 != LocalFiles.identityFile && $0 != LocalFiles.rewindFile }
+        let names: [String] = (try Files.list(saved) ?? []).filter { $0 != LocalFiles.identityFile && $0 != LocalFiles.rewindFile }
         return try LocalFiles.expand(names: names, in: saved)
     }
 
@@ -79,10 +80,10 @@ struct LocalFiles: Sendable {
         var files: [String] = []
         for name in names {
             let path: String = root + "/" + name
-            let type: mode_t? = type(of: path)
-            if type == S_IFLNK || (type == S_IFREG && access(path, R_OK) == 0) { files.append(name) }
-            guard type == S_IFDIR, depth > 0, access(path, R_OK | X_OK) == 0 else { continue }
-            let inner: [String] = (try DurableFiles.list(path) ?? []).map { name + "/" + $0 }
+            let type: FileStatus.Kind? = type(of: path)
+            if type == .link || (type == .file && Files.isReadable(path)) { files.append(name) }
+            guard type == .directory, depth > 0, Files.mayList(path) else { continue }
+            let inner: [String] = (try Files.list(path) ?? []).map { name + "/" + $0 }
             files += inner.isEmpty ? [name + "/"] : try expand(names: inner, in: root, depth: depth - 1)
         }
         return files
@@ -90,24 +91,19 @@ struct LocalFiles: Sendable {
 
     private static func copy(files: [String], from source: String, to target: String) throws(BastionError) {
         for name in files {
-            let directory: String = DurableFiles.parent(of: target + "/" + name)
+            let directory: String = Paths.parent(of: target + "/" + name)
             try DurableFiles.makeDirectory(directory)
             // Where the source has a directory in place of this node's link, the directory stays.
-            if type(of: target + "/" + name) != S_IFDIR { try DurableFiles.copy(source + "/" + name, to: target + "/" + name) }
+            if type(of: target + "/" + name) != .directory { try DurableFiles.copy(source + "/" + name, to: target + "/" + name) }
             try DurableFiles.flushDirectory(directory)
         }
     }
 
-    private static func type(of path: String) -> mode_t? {
-        var status: stat = stat()
-        return lstat(path, &status) == 0 ? status.st_mode & S_IFMT : nil
-    }
+    private static func type(of path: String) -> FileStatus.Kind? { FileStatus(ofEntry: path)?.kind }
 
     /// The major version and the system identifier, which is the first field of `pg_control`; "0" for what cannot be read.
     private static func identity(of directory: String) -> [String] {
-        var control: [UInt8]
-        do { control = try DurableFiles.readBytes(directory + "/global/pg_control") ?? [] } catch { control = [] }
-        let identifier: UInt64 = control.count < 8 ? 0 : control.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) }
+        let identifier: UInt64 = ControlFileHeader(dataDirectory: directory)?.systemIdentifier ?? 0
         return ["\(DataDirectory.version(directory)?.major ?? 0)", "\(identifier)"]
     }
 }

@@ -1,3 +1,5 @@
+import Host
+
 /// Whether the operator's own configuration files say something about a setting. Files that they include count as well; our own one
 /// and `postgresql.auto.conf` are not among them.
 ///
@@ -39,10 +41,10 @@ enum OperatorSettings {
     /// In the order in which they are written; the last one counts.
     static func entries(of names: Set<String>, in file: String, depth: Int = depth) -> [Entry] {
         guard depth > 0 else { return [] }
-        let text: String
-        do { text = try DurableFiles.read(file) ?? "" } catch { return [] }
-        return text.split { $0 == "\n" || $0 == "\r\n" }.flatMap { line -> [Entry] in
-            guard !line.hasSuffix(LocalConfiguration.includeMark), let (name, value) = pair(line) else { return [] }
+        let text: SettingsText
+        do { text = try SettingsText(file: file) } catch { return [] }
+        return text.lines.flatMap { line -> [Entry] in
+            guard let (name, value) = line.setting, !line.text.hasSuffix(LocalConfiguration.includeMark) else { return [] }
             let own: [Entry] = names.contains(name) ? [Entry(name: name, value: value, file: file)] : []
             switch name {
             case "include", "include_if_exists": return own + entries(of: names, in: path(value, beside: file), depth: depth - 1)
@@ -54,25 +56,11 @@ enum OperatorSettings {
         }
     }
 
-    /// `name = value`, `name value` or `name 'value'`; names in small letters.
-    private static func pair(_ line: Substring) -> (name: String, value: String)? {
-        let text = String(line).trimmedLine
-        let name = text.prefix { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "." }
-        guard !name.isEmpty else { return nil }
-        let rest = text.dropFirst(name.count).drop { $0 == " " || $0 == "\t" || $0 == "=" }
-        let value = rest.first == "'" ? ServerEnvironment.unquoted(rest.dropFirst()) : String(rest.prefix { !" \t#".contains($0) })
-        return (name.lowercased(), value)
-    }
-
     private static func path(_ text: String, beside file: String) -> String {
-        text.hasPrefix("/") ? text : DurableFiles.parent(of: file) + "/" + text
+        text.hasPrefix("/") ? text : Paths.parent(of: file) + "/" + text
     }
 
     private static func files(in folder: String) -> [String] {
-        do {
-            return (try DurableFiles.list(folder) ?? []).filter { $0.hasSuffix(".conf") && !$0.hasPrefix(".") }.sorted()
-        } catch {
-            return []
-        }
+        Files.names(in: folder).filter { $0.hasSuffix(".conf") && !$0.hasPrefix(".") }
     }
 }

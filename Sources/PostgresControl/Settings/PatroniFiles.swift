@@ -1,6 +1,7 @@
 import AccessRules
 import ClusterModel
 import Glibc
+import Host
 
 /// The configuration files of a server on its way from Patroni to pgbastion, or back. Use it as the owner of the data directory.
 package struct PatroniFiles: Sendable {
@@ -29,7 +30,7 @@ package struct PatroniFiles: Sendable {
 
     /// What a file and those that it includes say about these settings; nil if it cannot be read.
     package static func settings(named names: Set<String>, in file: String) -> [String: String]? {
-        guard access(file, R_OK) == 0 else { return nil }
+        guard Files.isReadable(file) else { return nil }
         return Dictionary(OperatorSettings.entries(of: names, in: file).map { ($0.name, $0.value) }) { _, last in last }
     }
 
@@ -43,9 +44,9 @@ package struct PatroniFiles: Sendable {
         guard try !LocalConfiguration(input: input, layout: layout, members: []).isInPlace else { return }
         try DurableFiles.makeDirectory(savedDirectory)
         for (name, path) in accessFiles {
-            try DurableFiles.write(ManagedBlock.operatorText(of: try DurableFiles.read(path) ?? ""), to: "\(savedDirectory)/\(name)")
+            try DurableFiles.write(ManagedBlock.operatorText(of: try Files.read(path) ?? ""), to: "\(savedDirectory)/\(name)")
         }
-        try DurableFiles.write(try DurableFiles.read(autoFile) ?? "", to: savedDirectory + "/postgresql.auto.conf")
+        try DurableFiles.write(try Files.read(autoFile) ?? "", to: savedDirectory + "/postgresql.auto.conf")
     }
 
     /// Patroni usually logs in by password. The daemon needs its own rule before it can adopt the server and write that rule itself.
@@ -54,7 +55,7 @@ package struct PatroniFiles: Sendable {
         if input.managesHBA {
             let rules: LocalConfiguration = LocalConfiguration(input: input, layout: layout, members: [])
             for (block, path) in [(rules.identRules, layout.identFile), (Array(rules.accessRules.prefix(1)), layout.hbaFile)] {
-                let own: String = ManagedBlock.operatorText(of: try DurableFiles.read(path) ?? "")
+                let own: String = ManagedBlock.operatorText(of: try Files.read(path) ?? "")
                 try replace(file: path, with: ManagedBlock.text(block: block, operatorText: own))
             }
             reload()
@@ -82,10 +83,10 @@ package struct PatroniFiles: Sendable {
     package func deletePatroniLines() throws(BastionError) {
         let targets: [String] = ["", "_lsn", "_name", "_time", "_timeline", "_xid"].map { "recovery_target" + $0 }
         let names: Set<String> = Set(targets + ["primary_conninfo", "primary_slot_name", "restore_command", Self.standbyNames])
-        try edit(file: layout.configFile) { AutoConfiguration.removing(names, from: $0) }
-        try deleteLines(in: layout.configFile) { Self.patroniComments.contains(String($0)) }
+        try SettingsText.edit(file: layout.configFile) { $0.delete(settings: names) }
+        try deleteLines(in: layout.configFile) { Self.patroniComments.contains($0) }
         let dynamicFile: String = input.dataDirectory + "/" + Self.dynamicFileName
-        guard let text = try DurableFiles.read(dynamicFile) else { return }
+        guard let text = try Files.read(dynamicFile) else { return }
         try DurableFiles.write(text, to: savedDirectory + "/" + Self.dynamicFileName)
         try DurableFiles.remove(dynamicFile)
     }
@@ -99,29 +100,29 @@ package struct PatroniFiles: Sendable {
     /// - Parameter overridesPatroni: They also go into `postgresql.auto.conf`, and so count even when Patroni has named others.
     package func restoreOriginals(holding standbyNames: String?, overridesPatroni: Bool) throws(BastionError) {
         if let standbyNames {
-            let line: String = "\(Self.standbyNames) = \(SettingsFile.quoted(standbyNames)) \(Self.holdMark)"
+            let line: String = "\(Self.standbyNames) = \(SettingsText.quoted(standbyNames)) \(Self.holdMark)"
             try deleteOverride()
             try deleteLines(in: baseFile) { $0.hasSuffix(Self.holdMark) }
             for file in overridesPatroni ? [baseFile, autoFile] : [baseFile] { try append(line: line, to: file) }
-            try edit(file: layout.configFile) { AutoConfiguration.removing([Self.standbyNames], from: $0) }
+            try SettingsText.edit(file: layout.configFile) { $0.delete(settings: [Self.standbyNames]) }
         }
         try deleteLines(in: layout.configFile) { $0.hasSuffix(LocalConfiguration.includeMark) }
         try DurableFiles.remove(input.standaloneFile)
         for (name, path) in accessFiles {
-            if let original = try DurableFiles.read("\(savedDirectory)/\(name)") { try replace(file: path, with: original) }
+            if let original = try Files.read("\(savedDirectory)/\(name)") { try replace(file: path, with: original) }
         }
         try restoreAlteredSettings()
         reload()
     }
 
     package var holdsStandbyNames: Bool {
-        get throws(BastionError) { try DurableFiles.read(baseFile)?.contains(Self.holdMark) ?? false }
+        get throws(BastionError) { try Files.read(baseFile)?.contains(Self.holdMark) ?? false }
     }
 
     /// After Patroni's next reload, the held names count only while it names none.
     package func deleteOverride() throws(BastionError) {
         // `ALTER SYSTEM` rewrites its file without comments, so the line is also recognized by its copy in the base file.
-        let base: [Substring] = (try DurableFiles.read(baseFile) ?? "").split(separator: "\n")
+        let base: [String] = try SettingsText(file: baseFile).lines.map(\.text)
         try deleteLines(in: autoFile) { $0.hasSuffix(Self.holdMark) || base.contains("\($0) \(Self.holdMark)") }
     }
 
@@ -136,10 +137,9 @@ package struct PatroniFiles: Sendable {
 
     /// The daemon resets settings of `ALTER SYSTEM` that would override its own.
     private func restoreAlteredSettings() throws(BastionError) {
-        let managed: Set<String> = Set(Self.settingNames(in: try DurableFiles.read(input.settingsFile) ?? ""))
-        let missing: Set<String> = managed.subtracting(Self.settingNames(in: try DurableFiles.read(autoFile) ?? ""))
+        let missing: Set<String> = try SettingsText(file: input.settingsFile).names.subtracting(SettingsText(file: autoFile).names)
         for entry in OperatorSettings.entries(of: missing, in: savedDirectory + "/postgresql.auto.conf") {
-            try append(line: "\(entry.name) = \(SettingsFile.quoted(entry.value))", to: autoFile)
+            try append(line: "\(entry.name) = \(SettingsText.quoted(entry.value))", to: autoFile)
         }
     }
 
@@ -148,10 +148,8 @@ package struct PatroniFiles: Sendable {
     /// `postgresql.base.conf`, or Patroni's `custom_conf`.
     private var baseFile: String {
         let included: String = OperatorSettings.entries(of: ["include"], in: layout.configFile).first?.value ?? "postgresql.base.conf"
-        return included.hasPrefix("/") ? included : DurableFiles.parent(of: layout.configFile) + "/" + included
+        return included.hasPrefix("/") ? included : Paths.parent(of: layout.configFile) + "/" + included
     }
-
-    private static func settingNames(in text: String) -> [String] { text.split(separator: "\n").map { String($0.prefix { $0 != " " }) } }
 
     private func loginFailure() async -> BastionError? {
         let input: PostgresSettingsInput = input
@@ -163,21 +161,13 @@ package struct PatroniFiles: Sendable {
     }
 
     private func reload() {
-        if let pid = DataDirectory.postmasterPID(input.dataDirectory) { kill(pid, SIGHUP) }
+        if let pid = DataDirectory.postmasterPID(input.dataDirectory) { HostProcess(pid: pid).signal(SIGHUP) }
     }
 
-    private func append(line: String, to file: String) throws(BastionError) {
-        try edit(file: file) { $0 + ($0.isEmpty || $0.utf8.last == UInt8(ascii: "\n") ? "" : "\n") + line + "\n" }
-    }
+    private func append(line: String, to file: String) throws(BastionError) { try SettingsText.edit(file: file) { $0.append(line: line) } }
 
-    private func deleteLines(in file: String, where isDeleted: (Substring) -> Bool) throws(BastionError) {
-        try edit(file: file) {
-            $0.split(separator: "\n", omittingEmptySubsequences: false).filter { !isDeleted($0) }.joined(separator: "\n")
-        }
-    }
-
-    private func edit(file: String, change: (String) -> String) throws(BastionError) {
-        try replace(file: file, with: change(try DurableFiles.read(file) ?? ""))
+    private func deleteLines(in file: String, where isDeleted: (String) -> Bool) throws(BastionError) {
+        try SettingsText.edit(file: file) { $0.deleteLines { isDeleted($0.text) } }
     }
 
     private func replace(file: String, with text: String) throws(BastionError) {

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// The generated passwords of the two service roles. They leave the node only over the authenticated peer link (AG23).
 package struct PostgresSecrets: Codable, Sendable, Hashable, CustomStringConvertible {
@@ -35,7 +36,7 @@ struct SecretStore: Sendable {
     let input: PostgresSettingsInput
 
     func load() throws(BastionError) -> PostgresSecrets? {
-        guard let text = try DurableFiles.read(input.secretsFile) else { return nil }
+        guard let text = try Files.read(input.secretsFile) else { return nil }
         return try OwnJSON.decode(PostgresSecrets.self, text, input.secretsFile)
     }
 
@@ -49,7 +50,7 @@ struct SecretStore: Sendable {
         if try load()?.hasSamePasswords(as: secrets) != true {
             try DurableFiles.update(try OwnJSON.encode(secrets, input.secretsFile), at: input.secretsFile)
         }
-        try writePassfiles(forReceiver: try DurableFiles.read(input.passfile)?.hasPrefix("*") == true ? true : nil)
+        try writePassfiles(forReceiver: try Files.read(input.passfile)?.hasPrefix("*") == true ? true : nil)
     }
 
     /// Without secrets nothing is written.

@@ -1,12 +1,13 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// How WAL comes from the archive: managed for the cluster, else as one of `postgresql.clone.methods` does it.
 extension PostgresSettingsInput {
     /// As the present settings file has it; nil: nobody said.
     func restoreCommand() throws(BastionError) -> String? {
-        let file = try DurableFiles.read(settingsFile) ?? ""
-        return (SettingsFile.value(of: SettingsFile.restoreSetting, in: file) ?? methodRestoreCommand).flatMap { $0.isEmpty ? nil : $0 }
+        let file = try Files.read(settingsFile) ?? ""
+        return (SettingsText(file).value(of: SettingsFile.restoreSetting) ?? methodRestoreCommand).flatMap { $0.isEmpty ? nil : $0 }
     }
 
     var methodRestoreCommand: String? {
@@ -27,8 +28,8 @@ extension PostgresSettingsInput {
     static var serviceUser: (name: String, home: String) {
         let id = geteuid()
         if let known = users.value[id] { return known }
-        guard let entry = getpwuid(id) else { return ("postgres", "/") }
-        let user = (String(cString: entry.pointee.pw_name), String(cString: entry.pointee.pw_dir))
+        guard let account = UserAccount(id: id) else { return ("postgres", "/") }
+        let user = (account.name, account.home)
         users.value[id] = user
         return user
     }

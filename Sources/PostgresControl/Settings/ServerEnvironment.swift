@@ -1,5 +1,6 @@
 import ClusterModel
 import FoundationEssentials
+import Host
 
 /// Debian keeps the environment of a server in the file `environment` beside its configuration; an `archive_command` may need it.
 enum ServerEnvironment {
@@ -30,13 +31,13 @@ enum ServerEnvironment {
     /// The file beside the configuration in use, else that of the Debian cluster which is named like the data directory.
     static func read(_ input: PostgresSettingsInput, major: Int) throws(BastionError) -> [String: String] {
         let used = ConfigurationLayout(input, major: major).configFile
-        let debian = "/etc/postgresql/\(major)/\(DurableFiles.name(of: input.dataDirectory))/postgresql.conf"
+        let debian = "/etc/postgresql/\(major)/\(Paths.name(of: input.dataDirectory))/postgresql.conf"
         return try read(besides: used.hasPrefix("/etc/postgresql/") ? used : debian)
     }
 
     static func read(besides configFile: String) throws(BastionError) -> [String: String] {
         guard configFile.hasPrefix("/etc/postgresql/") else { return [:] }
-        return parse(try DurableFiles.read(DurableFiles.parent(of: configFile) + "/environment") ?? "")
+        return parse(try Files.read(Paths.parent(of: configFile) + "/environment") ?? "")
     }
 
     /// `NAME = value` or `NAME = 'any value'`, as in `postgresql.conf`.

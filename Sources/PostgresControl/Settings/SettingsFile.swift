@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// The contents of `pgbastion.conf`.
 struct SettingsFile: Sendable {
@@ -35,7 +36,7 @@ struct SettingsFile: Sendable {
         all["primary_slot_name"] = managed.upstream == nil ? "" : managed.slot ?? ""
         all["synchronous_standby_names"] = managed.synchronousStandbyNames
         settings = all
-        let lines = all.sorted { $0.key < $1.key }.map { "\($0.key) = \(SettingsFile.quoted($0.value))" }
+        let lines = all.sorted { $0.key < $1.key }.map { "\($0.key) = \(SettingsText.quoted($0.value))" }
         let body = lines.joined(separator: "\n")
         fingerprint = SettingsFile.digest(body)
         text = """
@@ -49,24 +50,6 @@ struct SettingsFile: Sendable {
     /// D57: no recovery target but ours; what the command line owns would not count here anyway.
     private static func mayManage(_ name: String) -> Bool {
         !PostmasterCommand.ownedNames.contains(name) && !name.hasPrefix("recovery_target") && name != "restore_command"
-    }
-
-    static func quoted(_ value: String) -> String {
-        let plain = value.filter { $0 != "\n" && $0 != "\r" && $0 != "\0" }
-        return "'" + plain.flatMap { $0 == "'" || $0 == "\\" ? [$0, $0] : [$0] } + "'"
-    }
-
-    /// What a written file says of one setting; nil: nothing.
-    static func value(of name: String, in text: String) -> String? {
-        let head = "\(name) = '"
-        guard let line = text.split(separator: "\n").first(where: { $0.hasPrefix(head) && $0.hasSuffix("'") }) else { return nil }
-        var value = ""
-        var rest = line.dropFirst(head.count).dropLast()
-        while let character = rest.popFirst() {
-            value.append(character)
-            if character == "'" || character == "\\" { rest = rest.dropFirst() }
-        }
-        return value
     }
 
     /// FNV-1a, 64 bits: tells contents apart, protects nothing.

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// The settings that a copy of the data directory needs where pgbastion is not (decision 0065). They are in the data directory, and so in
 /// every base backup. On a node they have no effect: the settings file and the command line override each of them.
@@ -21,8 +22,8 @@ struct StandaloneSettings: Sendable {
     /// - Parameter startArguments: The command line of a server that is about to start; nil: that of the last start.
     func updateOrDelete(startArguments: [String]? = nil) throws(BastionError) {
         let versionFile: String = input.dataDirectory + "/PG_VERSION"
-        guard DurableFiles.exists(versionFile), let settings = try DurableFiles.read(input.settingsFile),
-            SettingsFile.value(of: SettingsFile.fingerprintSetting, in: settings) != nil
+        guard Files.exists(versionFile), let settings = try Files.read(input.settingsFile),
+            SettingsText(settings).value(of: SettingsFile.fingerprintSetting) != nil
         else { return }
         do throws(BastionError) {
             let text: String = Self.text(settingsFile: settings, sizes: try sizes(arguments: startArguments))
@@ -36,9 +37,8 @@ struct StandaloneSettings: Sendable {
 
     /// - Parameter sizes: Values of `PostgresParameterRules.commandLine`.
     static func text(settingsFile: String, sizes: [String: Int]) -> String {
-        let portable: [String] = settingsFile.split(separator: "\n").map(String.init).filter { (line: String) -> Bool in
-            isPortable(name: String(line.prefix { $0 != " " }))
-        }
+        let portable: [String] = SettingsText(settingsFile).lines.filter { $0.setting.map { isPortable(name: $0.name) } ?? false }.map(
+            \.text)
         let owned: [String] = sizes.map { "\($0.key) = '\(PostgresParameterRules.text($0.value, of: $0.key))'" }
         return """
             # Written by pgbastion, for a start without pgbastion; changes are overwritten.
@@ -64,7 +64,7 @@ struct StandaloneSettings: Sendable {
         if let arguments {
             words = arguments
         } else {
-            words = (try DurableFiles.read(input.dataDirectory + "/postmaster.opts") ?? "").split(separator: "\"").map(String.init)
+            words = (try Files.read(input.dataDirectory + "/postmaster.opts") ?? "").split(separator: "\"").map(String.init)
         }
         var sizes: [String: Int] = try CommandLineFile.next(input, adopted: own)
         for (name, next) in sizes {

@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// AG26: this server's copies of the primary's logical slots. It reads both servers, and executes a `LogicalSlotPlan`.
 actor LogicalSlotCopies {
@@ -42,7 +43,7 @@ actor LogicalSlotCopies {
             primary: originals, replica: own, replayed: replayed.flatMap { LSN($0) } ?? .zero,
             heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
         // What the agent decided, since it also selects the slots to copy. The server's own value may be overridden.
-        state.synchronizesFailoverSlots = !SlotSettings.isSynchronizationOff(in: try DurableFiles.read(input.settingsFile) ?? "")
+        state.synchronizesFailoverSlots = !SlotSettings.isSynchronizationOff(in: try Files.read(input.settingsFile) ?? "")
         for slot in state.uncopied {
             if let restart = slot.restart, try await hasWAL(from: restart) { state.slotsWithWAL.insert(slot.name) }
         }
@@ -216,7 +217,7 @@ actor LogicalSlotCopies {
 
     private var ledgerFile: String { input.ownDirectory + "/slot-copies" }
 
-    private func loadLedger() throws(BastionError) -> SlotLedger { SlotLedger(text: try DurableFiles.read(ledgerFile) ?? "") }
+    private func loadLedger() throws(BastionError) -> SlotLedger { SlotLedger(text: try Files.read(ledgerFile) ?? "") }
 
     private func updateLedger(_ change: (inout SlotLedger) -> Void) throws(BastionError) {
         let stored: SlotLedger = try loadLedger()

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// The file `pg_replslot/NAME/state`, and the snapshot that its consumer's next start reads.
 ///
@@ -83,8 +84,8 @@ extension SlotFile {
     /// Of the slots in a stopped server's data directory.
     static func all(in dataDirectory: String) throws(BastionError) -> [(name: String, file: SlotFile?)] {
         let directory = dataDirectory + "/pg_replslot"
-        return try (DurableFiles.list(directory) ?? []).map { name throws(BastionError) in
-            (name, try DurableFiles.readBytes(directory + "/\(name)/state").flatMap { SlotFile($0) })
+        return try (Files.list(directory) ?? []).map { name throws(BastionError) in
+            (name, try Files.readBytes(directory + "/\(name)/state").flatMap { SlotFile($0) })
         }
     }
 
@@ -94,7 +95,7 @@ extension SlotFile {
         let folder = dataDirectory + "/pg_replslot/" + name
         // PostgreSQL removes a folder of this name at its next start.
         try deleter.delete(slot: name + ".tmp", dataDirectory: dataDirectory, reason: "an unfinished copy of a slot")
-        if DurableFiles.exists(folder) {
+        if Files.exists(folder) {
             try DurableFiles.move(folder, to: folder + ".tmp")
             try deleter.delete(slot: name + ".tmp", dataDirectory: dataDirectory, reason: "replaced by a new copy of the slot")
         }

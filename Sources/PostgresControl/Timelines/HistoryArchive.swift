@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Reads the history files of the WAL archive for a running server. A failed lookup is an error, never a missing file.
 struct HistoryArchive: Sendable {
@@ -63,15 +64,15 @@ struct HistoryArchive: Sendable {
         let copy = directory + "/copy"
         let reports = ["archive-error", "archive-damage"].map { directory + "/" + $0 }
         for path in [copy, directory + "/requests"] + reports { try DurableFiles.remove(path) }
-        let result = try await shell.run((["sh", directory + "/fetch", name, copy]).map(ArchiveCommand.quoted).joined(separator: " "))
+        let result = try await shell.run((["sh", directory + "/fetch", name, copy]).map(ShellWord.quoted).joined(separator: " "))
         if result.succeeded {
-            let text = reads ? try DurableFiles.read(copy) : nil
+            let text = reads ? try Files.read(copy) : nil
             try DurableFiles.remove(copy)
             return text ?? ""
         }
-        guard !DurableFiles.exists(directory + "/requests") else { return nil }
+        guard !Files.exists(directory + "/requests") else { return nil }
         var reason = result.status
-        for path in reports { reason = try DurableFiles.read(path) ?? reason }
+        for path in reports { reason = try Files.read(path) ?? reason }
         throw BastionError(
             .io, "could not read \(name) from the WAL archive",
             detail: Redactor().redact(text: reason).split(whereSeparator: \.isWhitespace).joined(separator: " "),

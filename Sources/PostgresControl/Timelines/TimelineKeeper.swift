@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// D59: keeps the sequence of history files in the WAL archive unbroken up to this server's timeline, and learns which numbers
 /// the archive has beyond it. `TimelineSurvey` decides. No promotion waits for the archive.
@@ -43,8 +44,8 @@ actor TimelineKeeper: ServerComponent {
     func prepare(for settings: ManagedSettings, startsServer: Bool) async throws(BastionError) {
         if startsServer, subject?.route == .nowhere { subject = nil }
         guard settings.upstream == nil, settings.usesArchive != true else { return try hold.end() }
-        guard startsServer || DurableFiles.exists(input.standbySignal), subject?.route != .nowhere else { return }
-        let current = (try DurableFiles.list(input.walDirectory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:)).max()
+        guard startsServer || Files.exists(input.standbySignal), subject?.route != .nowhere else { return }
+        let current = (try Files.list(input.walDirectory) ?? []).compactMap(TimelineHistoryFile.timeline(ofFile:)).max()
         await beginHold(promotingTo: (current ?? TimelineID(1)).next)
     }
 
@@ -201,7 +202,7 @@ actor TimelineKeeper: ServerComponent {
     /// An ancestor's history file is a prefix of ours. Any other number gets a placeholder, unless `pg_wal` has its file.
     private func push(_ timeline: TimelineID, history: [TimelineSwitch], route: ArchivePolicy.Route) async throws(BastionError) {
         let name = TimelineHistoryFile.name(timeline)
-        if !DurableFiles.exists(input.walDirectory + "/" + name) {
+        if !Files.exists(input.walDirectory + "/" + name) {
             let switches = history.contains { $0.timeline == timeline } ? history.filter { $0.timeline < timeline } : []
             try DurableFiles.write(TimelineHistoryFile.text(of: switches), to: input.walDirectory + "/" + name)
         }
@@ -230,7 +231,7 @@ actor TimelineKeeper: ServerComponent {
         "\(input.walDirectory)/archive_status/\(TimelineHistoryFile.name(timeline)).ready"
     }
 
-    private func isReady(_ timeline: TimelineID) -> Bool { DurableFiles.exists(readyMark(timeline)) }
+    private func isReady(_ timeline: TimelineID) -> Bool { Files.exists(readyMark(timeline)) }
 
     /// The hold contains a copy of `archive_command`, which the operator may correct meanwhile.
     private func renewHold(route: ArchivePolicy.Route) async throws(BastionError) {

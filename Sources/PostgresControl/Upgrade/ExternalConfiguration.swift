@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Configuration files outside the data directory during a major upgrade. They stay where they are, except in Debian's layout: there
 /// the directory names the version, and purging the old package would delete the data of every cluster that is listed under it.
@@ -18,9 +19,9 @@ struct ExternalConfiguration: Sendable {
 
     /// Where Debian's layout has this configuration for `major`; nil in any other layout.
     func debianDirectory(of configFile: String, major: Int) -> String? {
-        let directory: String = DurableFiles.parent(of: configFile)
-        guard DurableFiles.parent(of: DurableFiles.parent(of: directory)) == debianRoot else { return nil }
-        return "\(debianRoot)/\(major)/\(DurableFiles.name(of: directory))"
+        let directory: String = Paths.parent(of: configFile)
+        guard Paths.parent(of: Paths.parent(of: directory)) == debianRoot else { return nil }
+        return "\(debianRoot)/\(major)/\(Paths.name(of: directory))"
     }
 
     func move(from: Int, to: Int) throws(BastionError) {
@@ -28,14 +29,14 @@ struct ExternalConfiguration: Sendable {
             let source: String = debianDirectory(of: adopted.configFile, major: from),
             let target: String = debianDirectory(of: adopted.configFile, major: to)
         else { return }
-        if DurableFiles.exists(source), !DurableFiles.exists(target) {
-            try DurableFiles.makeDirectory(DurableFiles.parent(of: target), mode: 0o755)
+        if Files.exists(source), !Files.exists(target) {
+            try DurableFiles.makeDirectory(Paths.parent(of: target), mode: 0o755)
             try DurableFiles.move(source, to: target)
         }
-        guard let names: [String] = try DurableFiles.list(target) else { return }
+        guard let names: [String] = try Files.list(target) else { return }
         func moved(_ text: String) -> String { text.replacing(source + "/", with: target + "/") }
         for path in names.filter({ $0.hasSuffix(".conf") }).map({ target + "/" + $0 }) {
-            guard let text: String = try DurableFiles.read(path) else { continue }
+            guard let text: String = try Files.read(path) else { continue }
             try DurableFiles.update(moved(text), at: path, mode: LocalConfiguration.mode(of: path))
         }
         (adopted.configFile, adopted.hbaFile) = (moved(adopted.configFile), moved(adopted.hbaFile))

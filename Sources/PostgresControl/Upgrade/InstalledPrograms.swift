@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// AG27: which of PostgreSQL's programs a node uses. A major upgrade cannot edit `postgresql.bin_dir`, so it records where each
 /// version is installed, and the version of the data directory selects among them. A `bin_dir` that is not recorded wins.
@@ -59,7 +60,7 @@ package struct InstalledPrograms: Sendable {
     /// A file that cannot be read counts as none: `doctor` then reports that programs and data differ.
     private var record: Record? {
         do throws(BastionError) {
-            guard let text: String = try DurableFiles.read(file) else { return nil }
+            guard let text: String = try Files.read(file) else { return nil }
             return try OwnJSON.decode(Record.self, text, file)
         } catch {
             return nil

@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// Describes the result of `pg_upgrade` for the replicas, before its server starts.
 struct ManifestWriter: Sendable {
@@ -29,14 +30,15 @@ struct ManifestWriter: Sendable {
         let isTablespace: Bool = components.count == 2 && components[0] == "pg_tblspc"
         var files: [UpgradeManifest.File] = []
         var children: [String] = []
-        for name in try DurableFiles.list(new + "/" + path) ?? [] where !UpgradeManifest.isLocal(name: name, directory: path) {
+        for name in try Files.list(new + "/" + path) ?? [] where !UpgradeManifest.isLocal(name: name, directory: path) {
             guard !isTablespace || name.hasPrefix("PG_\(upgrade.to)_") else { continue }
-            var status: stat = stat()
-            guard stat("\(new)/\(path)/\(name)", &status) == 0 else { throw DurableFiles.failure("could not stat", "\(path)/\(name)") }
-            if status.st_mode & S_IFMT == S_IFDIR {
+            guard let status = FileStatus(of: "\(new)/\(path)/\(name)") else {
+                throw DurableFiles.failure("could not stat", "\(path)/\(name)")
+            }
+            if status.kind == .directory {
                 children.append(path.isEmpty ? name : path + "/" + name)
             } else {
-                files.append(UpgradeManifest.File(name: name, size: UInt64(status.st_size)))
+                files.append(UpgradeManifest.File(name: name, size: UInt64(status.size)))
             }
         }
         let oldPath: String? = try oldPath(ofDatabase: components)
@@ -51,22 +53,21 @@ struct ManifestWriter: Sendable {
     private func oldPath(ofDatabase components: [Substring]) throws(BastionError) -> String? {
         var parts: [String] = components.map(String.init)
         if parts.count == 4, parts[0] == "pg_tblspc" {
-            let versions: [String] = try DurableFiles.list("\(old)/pg_tblspc/\(parts[1])") ?? []
+            let versions: [String] = try Files.list("\(old)/pg_tblspc/\(parts[1])") ?? []
             guard let version: String = versions.first(where: { $0.hasPrefix("PG_\(oldVersion)_") }) else { return nil }
             parts[2] = version
         } else if parts.count != 2 || parts[0] != "base" {
             return nil
         }
         let path: String = parts.joined(separator: "/")
-        return DurableFiles.exists(old + "/" + path) ? path : nil
+        return Files.exists(old + "/" + path) ? path : nil
     }
 
     /// A clone has an inode of its own. Sequences keep their name and size too, but are created anew, so small files are compared.
     private func isTransferred(from source: String, to target: String, relfilenode: UInt32) -> Bool {
-        var (before, after): (stat, stat) = (stat(), stat())
-        guard stat(source, &before) == 0, stat(target, &after) == 0 else { return false }
-        guard upgrade.mode == .clone else { return before.st_dev == after.st_dev && before.st_ino == after.st_ino }
-        guard UpgradeManifest.isUserData(relfilenode: relfilenode), before.st_size == after.st_size else { return false }
-        return UInt64(after.st_size) > Self.largestCreatedBytes || DurableFiles.areEqual(source, target)
+        guard let before = FileStatus(of: source), let after = FileStatus(of: target) else { return false }
+        guard upgrade.mode == .clone else { return before.isSameFile(as: after) }
+        guard UpgradeManifest.isUserData(relfilenode: relfilenode), before.size == after.size else { return false }
+        return UInt64(after.size) > Self.largestCreatedBytes || Files.areEqual(source, target)
     }
 }

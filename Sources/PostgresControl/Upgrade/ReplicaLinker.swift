@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// Builds a replica's new data directory beside the old one, by an `UpgradeManifest`. It changes no file of the old one.
 struct ReplicaLinker: Sendable {
@@ -37,18 +38,18 @@ struct ReplicaLinker: Sendable {
         let outside: String? = path == "pg_wal" ? swap.walDirectory(.new) : swap.journal.tablespaces[path]
         let target: String = outside ?? new + "/" + path
         // `build` flushes everything at its end.
-        guard mkdir(target, mode) == 0 || errno == EEXIST else { throw DurableFiles.failure("could not make", target) }
+        guard FileEntry(target).makeDirectory(mode: mode) || errno == EEXIST else { throw DurableFiles.failure("could not make", target) }
         if let outside { try DurableFiles.link(new + "/" + path, to: outside) }
     }
 
     private func linkFiles(of directory: UpgradeManifest.Directory) throws(BastionError) {
         guard let oldPath: String = directory.oldPath else { return }
-        let (names, missing): ([String], [UInt32]) = directory.filesToLink(among: try DurableFiles.list(old + "/" + oldPath) ?? [])
+        let (names, missing): ([String], [UInt32]) = directory.filesToLink(among: try Files.list(old + "/" + oldPath) ?? [])
         if let first: UInt32 = missing.first {
             throw BastionError(.corrupt, "this replica lacks \"\(oldPath)/\(first)\"", hint: "run `pgbastion node reinit` for it")
         }
         for name in names {
-            guard link("\(old)/\(oldPath)/\(name)", "\(new)/\(directory.path)/\(name)") == 0 else {
+            guard FileEntry("\(new)/\(directory.path)/\(name)").makeHardLink(to: "\(old)/\(oldPath)/\(name)") else {
                 throw DurableFiles.failure("could not link", "\(old)/\(oldPath)/\(name)")
             }
         }
@@ -73,11 +74,10 @@ struct ReplicaLinker: Sendable {
         var start: Int = 0
         for piece in pieces {
             let target: String = new + "/" + piece.path
-            let file: Int32 = open(target, O_WRONLY | O_CLOEXEC | (piece.offset == 0 ? O_CREAT | O_EXCL : O_APPEND), mode)
-            guard file >= 0 else { throw DurableFiles.failure("could not open", target) }
-            defer { close(file) }
-            let result: Int32 = bytes[start..<start + piece.count].withUnsafeBytes { pgb_write_all(file, $0.baseAddress, $0.count) }
-            guard result == 0 else { throw DurableFiles.failure("could not write", target) }
+            let file: OpenFile? = OpenFile(target, flags: O_WRONLY | (piece.offset == 0 ? O_CREAT | O_EXCL : O_APPEND), mode: mode)
+            guard file?.write(Array(bytes[start..<start + piece.count])) == true else {
+                throw DurableFiles.failure("could not write", target)
+            }
             start += piece.count
         }
     }

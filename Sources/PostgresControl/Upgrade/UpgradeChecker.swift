@@ -1,6 +1,7 @@
 import ClusterModel
 import DataCore
 import Glibc
+import Host
 
 /// Finds what speaks against a major upgrade of this node's running server, and changes nothing.
 actor UpgradeChecker: ServerComponent {
@@ -38,7 +39,7 @@ actor UpgradeChecker: ServerComponent {
         do { programs = try await input.programs.find(major: to, preferred: input.upgradeBinDirectory) } catch {
             return ["upgrade.programs": error.description]
         }
-        let missing: [String] = Self.programNames.filter { access(programs + "/" + $0, X_OK) != 0 }
+        let missing: [String] = Self.programNames.filter { !Files.isExecutable(programs + "/" + $0) }
         guard missing.isEmpty else { return ["upgrade.programs": "\(programs) lacks \(missing.joined(separator: ", "))"] }
         let isPrimary: Bool = try await query("SELECT pg_is_in_recovery()", "ask for the server's role").value == "f"
         let inventory: Inventory = try await inventory()
@@ -61,23 +62,23 @@ actor UpgradeChecker: ServerComponent {
     /// Safety: a rollback deletes what lies under these names, so nothing may be there before.
     static func fileProblem(to: Int, input: PostgresSettingsInput) throws(BastionError) -> String? {
         // Its rollback would stop the new server, and Patroni knows only the old programs and system identifier.
-        if DurableFiles.exists(input.stateDirectory + "/" + PatroniFiles.migrationDirectoryName) {
+        if Files.exists(input.stateDirectory + "/" + PatroniFiles.migrationDirectoryName) {
             return "the migration from Patroni is not finished; finish it first"
         }
         let place: DataPlace = DataPlace(input.dataDirectory)
         var taken: [String] = [input.upgradeJournalFile, place.aside(OwnedPath.UpgradeName.old.rawValue)]
         for outside in try OutsidePlace.all(of: place.path) {
             taken.append(outside.aside(OwnedPath.UpgradeName.old.rawValue))
-            taken += (try DurableFiles.list(outside.path) ?? []).filter { $0.hasPrefix("PG_\(to)_") }.map { outside.path + "/" + $0 }
+            taken += (try Files.list(outside.path) ?? []).filter { $0.hasPrefix("PG_\(to)_") }.map { outside.path + "/" + $0 }
         }
         let configFile: String = ConfigurationLayout(input, major: DataDirectory.version(place.path)?.major ?? 0).configFile
         if let debian: String = ExternalConfiguration(input: input).debianDirectory(of: configFile, major: to) {
             taken.append(debian)
-            let parents: [String] = [configFile, debian + "/postgresql.conf"].map { DurableFiles.parent(of: DurableFiles.parent(of: $0)) }
-            let changed: [String] = parents.map { DurableFiles.exists($0) ? $0 : DurableFiles.parent(of: $0) }
-            if let closed: String = changed.first(where: { access($0, W_OK) != 0 }) { return "\"\(closed)\" is not writable" }
+            let parents: [String] = [configFile, debian + "/postgresql.conf"].map { Paths.parent(of: Paths.parent(of: $0)) }
+            let changed: [String] = parents.map { Files.exists($0) ? $0 : Paths.parent(of: $0) }
+            if let closed: String = changed.first(where: { !Files.isWritable($0) }) { return "\"\(closed)\" is not writable" }
         }
-        return taken.first(where: DurableFiles.exists).map { "\"\($0)\" already exists; move it elsewhere" }
+        return taken.first(where: Files.exists).map { "\"\($0)\" already exists; move it elsewhere" }
     }
 
     private func inventory() async throws(BastionError) -> Inventory {
@@ -125,9 +126,9 @@ actor UpgradeChecker: ServerComponent {
         guard places.count == 2 else { return "could not run \(programs)/pg_config" }
         let libraries: [String] = inventory.libraries.sorted().filter { name in
             let path: String = name.hasPrefix("/") ? name : "\(places[0])/" + name.replacing("$libdir/", with: "")
-            return !DurableFiles.exists(path) && !DurableFiles.exists(path + ".so")
+            return !Files.exists(path) && !Files.exists(path + ".so")
         }
-        let extensions: [String] = inventory.extensions.sorted().filter { !DurableFiles.exists("\(places[1])/extension/\($0).control") }
+        let extensions: [String] = inventory.extensions.sorted().filter { !Files.exists("\(places[1])/extension/\($0).control") }
         let missing: [String] = extensions.map { "extension " + $0 } + libraries.map { "library " + $0 }
         return missing.isEmpty ? nil : "the new version lacks " + missing.joined(separator: ", ")
     }
@@ -135,7 +136,7 @@ actor UpgradeChecker: ServerComponent {
     private func diskProblem(catalogBytes: UInt64) -> String? {
         let needed: UInt64 = 2 * catalogBytes + Self.spareBytes
         for path in [input.dataDirectory, input.walDirectory] {
-            guard let free: UInt64 = DurableFiles.freeBytes(at: path), free < needed else { continue }
+            guard let free: UInt64 = DiskSpace.freeBytes(at: path), free < needed else { continue }
             return "\(needed >> 20) MiB are needed in \"\(path)\", and \(free >> 20) MiB are free"
         }
         return nil

@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// One node's record of a major upgrade: how far its files are, and what is needed to put them back while the data directory is aside.
 /// Each stage is written before the work that it announces.
@@ -38,7 +39,7 @@ struct UpgradeJournal: Codable, Sendable {
     }
 
     static func read(input: PostgresSettingsInput) throws(BastionError) -> UpgradeJournal? {
-        guard let text: String = try DurableFiles.read(input.upgradeJournalFile) else { return nil }
+        guard let text: String = try Files.read(input.upgradeJournalFile) else { return nil }
         return try OwnJSON.decode(UpgradeJournal.self, text, input.upgradeJournalFile)
     }
 

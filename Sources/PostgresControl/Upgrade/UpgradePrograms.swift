@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Runs `initdb` and `pg_upgrade` of the new version. Their servers listen on a private socket only.
 struct UpgradePrograms: Sendable {
@@ -103,11 +104,11 @@ struct UpgradePrograms: Sendable {
     /// They are in the new data directory, which is deleted after a failure.
     private func reports(in directory: String) throws(BastionError) -> [(name: String, lines: [String])] {
         var found: [(name: String, lines: [String])] = []
-        for name in try DurableFiles.list(directory) ?? [] where name.hasSuffix(".txt") || name.hasSuffix(".log") {
-            let lines: [Substring] = (try DurableFiles.read(directory + "/" + name) ?? "").split(separator: "\n")
+        for name in try Files.list(directory) ?? [] where name.hasSuffix(".txt") || name.hasSuffix(".log") {
+            let lines: [Substring] = (try Files.read(directory + "/" + name) ?? "").split(separator: "\n")
             found.append((name, lines.suffix(Self.keptLines).map(String.init)))
         }
-        for inner in DurableFiles.entries(directory).directories.sorted() { found += try reports(in: inner) }
+        for inner in Files.count(in: directory).directories.sorted() { found += try reports(in: inner) }
         return found
     }
 }

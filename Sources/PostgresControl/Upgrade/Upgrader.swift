@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// AG27: executes one node's steps of a major upgrade. `UpgradeDuty` chooses them, and `UpgradeJournal` says how far each has come.
 actor Upgrader: ServerComponent {

@@ -1,5 +1,6 @@
 import ClusterModel
 import DataCore
+import Host
 
 /// Exchanges the old and the new data directory of a stopped server, so that `postgresql.data_dir` stays valid. It only renames, and
 /// each function completes what an interrupted call left.
@@ -23,7 +24,7 @@ struct VersionSwap: Sendable {
     /// Moves what is in place aside under this name. Its tablespaces stay.
     func putAside(as name: OwnedPath.UpgradeName) throws(BastionError) {
         if DataDirectory.state(place.path) == .present { try place.vacate(to: directory(name)) }
-        guard let wal = journal.wal, let target: String = walDirectory(name), DurableFiles.exists(directory(name)) else { return }
+        guard let wal = journal.wal, let target: String = walDirectory(name), Files.exists(directory(name)) else { return }
         try DurableFiles.makeDirectory(target)
         try DurableFiles.link(directory(name) + "/pg_wal", to: target)
         try DurableFiles.moveContents(of: wal.path, to: target) { !DataPlace.isNothing($0) }
@@ -35,7 +36,7 @@ struct VersionSwap: Sendable {
         try renameControlFile(from: "pg_control", to: "pg_control.old")
         try moveTablespacesAside(major: journal.from, as: .old)
         let membership: String = "/" + DataPlace.inner + "membership"
-        if DurableFiles.exists(directory(.old) + membership), DurableFiles.exists(directory(.new)) {
+        if Files.exists(directory(.old) + membership), Files.exists(directory(.new)) {
             try DurableFiles.copy(directory(.old) + membership, to: directory(.new) + membership)
         }
         try ExternalConfiguration(input: input).move(from: journal.from, to: journal.to)
@@ -69,7 +70,7 @@ struct VersionSwap: Sendable {
     }
 
     private func install(_ name: OwnedPath.UpgradeName, identity: DataIdentity) throws(BastionError) {
-        guard DurableFiles.exists(directory(name)) else { return }
+        guard Files.exists(directory(name)) else { return }
         if let wal = journal.wal, let source: String = walDirectory(name) {
             try moveBack(contentsOf: source, to: wal.path)
             let link: String = directory(name) + "/pg_wal"
@@ -80,7 +81,7 @@ struct VersionSwap: Sendable {
     }
 
     private func moveBack(contentsOf aside: String, to location: String) throws(BastionError) {
-        guard DurableFiles.exists(aside) else { return }
+        guard Files.exists(aside) else { return }
         try DurableFiles.moveContents(of: aside, to: location)
         try TreeDeleter(input).delete(generated: aside, reason: "an empty directory of a major upgrade")
     }
@@ -95,7 +96,7 @@ struct VersionSwap: Sendable {
 
     private func renameControlFile(from: String, to: String) throws(BastionError) {
         let global: String = directory(.old) + "/global/"
-        if DurableFiles.exists(global + from) { try DurableFiles.move(global + from, to: global + to) }
+        if Files.exists(global + from) { try DurableFiles.move(global + from, to: global + to) }
     }
 
     private func inner(_ name: OwnedPath.UpgradeName, of location: String) -> String { location + "/" + DataPlace.inner + name.rawValue }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// A file `pg_wal/<timeline>.history`.
 enum TimelineHistoryFile {
@@ -31,7 +32,7 @@ enum TimelineHistoryFile {
     /// Empty for timeline 1 and when the file is missing.
     static func read(_ timeline: TimelineID, in directory: String) throws(BastionError) -> [TimelineSwitch] {
         guard timeline.rawValue > 1 else { return [] }
-        return parse(try DurableFiles.read(directory + "/" + name(timeline)) ?? "")
+        return parse(try Files.read(directory + "/" + name(timeline)) ?? "")
     }
 
     /// The name of a history file, or nil for any other file.

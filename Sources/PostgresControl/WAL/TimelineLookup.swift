@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Finds out on which timeline a position lies, from the files of `pg_wal`.
 struct TimelineLookup: Sendable {
@@ -7,7 +8,7 @@ struct TimelineLookup: Sendable {
 
     init(directory: String, segmentBytes: UInt64) throws(BastionError) {
         self.directory = directory
-        segments = try (DurableFiles.list(directory) ?? []).compactMap {
+        segments = try (Files.list(directory) ?? []).compactMap {
             WALSegment(name: $0, segmentBytes: segmentBytes)
         }
     }

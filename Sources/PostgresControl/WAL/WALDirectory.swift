@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// The segments of one `pg_wal` that hold WAL of one cluster. Recycled and preallocated files have the name of a segment, but not its header.
 ///
@@ -13,11 +14,11 @@ struct WALDirectory: Sendable {
         let path = dataDirectory + "/pg_wal"
         self.path = path
         segments = try TimelineLookup(directory: path, segmentBytes: control.segmentBytes).segments.sorted().filter { segment in
-            let file = open(path + "/" + segment.name(segmentBytes: control.segmentBytes), O_RDONLY | O_CLOEXEC)
-            guard file >= 0 else { return false }
-            defer { close(file) }
-            var header = [UInt64](repeating: 0, count: 4)
-            return pread(file, &header, 32, 0) == 32 && header[1] == segment.number * control.segmentBytes
+            let bytes = OpenFile(path + "/" + segment.name(segmentBytes: control.segmentBytes))?.read(count: 32, at: 0) ?? []
+            let header = bytes.withUnsafeBytes { raw in
+                (0..<bytes.count / 8).map { raw.loadUnaligned(fromByteOffset: $0 * 8, as: UInt64.self) }
+            }
+            return header.count == 4 && header[1] == segment.number * control.segmentBytes
                 && header[3] == control.file.systemIdentifier
         }
     }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Finds the end of the last whole WAL record of a stopped server with `pg_waldump` (AG18).
 struct WALEnd: Sendable {

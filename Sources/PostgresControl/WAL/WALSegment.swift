@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// A file of `pg_wal`: 8 digits of timeline, 16 of segment number.
 struct WALSegment: Sendable, Hashable, Comparable {
@@ -40,11 +41,7 @@ struct WALSegment: Sendable, Hashable, Comparable {
 enum WALRecordHead {
     /// The length of the shutdown checkpoint that begins at `offset` of a segment; nil when something else is there.
     static func length(at offset: UInt64, in path: String) -> UInt64? {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        var head = [UInt8](repeating: 0, count: 18)
-        guard pread(file, &head, head.count, off_t(offset)) == head.count else { return nil }
+        guard let head = OpenFile(path)?.read(count: 18, at: Int(offset)), head.count == 18 else { return nil }
         let length = head.withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) }
         // Resource manager 0 (XLOG), operation 0 (shutdown checkpoint); the low flags belong to nobody.
         return head[17] == 0 && head[16] & 0xF0 == 0 && (24...1024).contains(length) ? UInt64(length) : nil

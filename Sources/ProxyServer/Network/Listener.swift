@@ -1,6 +1,7 @@
 import AccessRules
 import ClusterModel
 import Glibc
+import Host
 
 /// A listening socket of the proxy. It is opened by the daemon and handed from one proxy process to the next.
 package struct Listener: Sendable {
@@ -45,7 +46,7 @@ package struct Listener: Sendable {
         return listeners
     }
 
-    private static var lastError: String { String(cString: strerror(errno)) }
+    private static var lastError: String { SystemError.last.text }
 
     private static func listen(on endpoint: Endpoint) -> Int32? {
         let descriptor: Int32 = endpoint.makeSocket()

@@ -1,6 +1,7 @@
 import CLinux
 import ClusterModel
 import Glibc
+import Host
 
 /// Where the proxy processes of a node wait for its daemon: `proxy-N.sock` in the run directory.
 package struct ControlSockets: Sendable {
@@ -12,7 +13,7 @@ package struct ControlSockets: Sendable {
     package init(runDirectory: String) { paths = (0..<Self.slots).map { "\(runDirectory)/proxy-\($0).sock" } }
 
     /// A killed process leaves its file behind.
-    var existing: [String] { paths.filter { access($0, F_OK) == 0 } }
+    var existing: [String] { paths.filter { Files.isReachable($0) } }
 
     package var hasProcess: Bool { existing.contains(where: Self.isListening) }
 

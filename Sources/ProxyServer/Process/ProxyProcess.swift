@@ -2,6 +2,7 @@ import AccessRules
 import CLinux
 import ClusterModel
 import Glibc
+import Host
 import Secrecy
 
 /// The main thread of `pgbastion proxy`: it carries out the daemon's orders, and keeps the sessions while there is no daemon (PX16).
@@ -15,7 +16,7 @@ package final class ProxyProcess {
     private static let tickMilliseconds: Int32 = 50
 
     private let socketPath: String
-    private let socketInode: ino_t?
+    private let socketInode: UInt64?
     private let control: Int32
     private let signals: Int32
     private let gate: LeaseGate = LeaseGate()
@@ -38,15 +39,12 @@ package final class ProxyProcess {
         signals = pgb_signalfd_create([SIGTERM, SIGINT], 2)
         control = pgb_seqpacket_listen(socketPath)
         guard signals >= 0, control >= 0 else {
-            throw BastionError(.io, "could not listen on \"\(socketPath)\"", detail: String(cString: strerror(errno)))
+            throw BastionError(.io, "could not listen on \"\(socketPath)\"", detail: SystemError.last.text)
         }
         socketInode = Self.inode(of: socketPath)
     }
 
-    private static func inode(of path: String) -> ino_t? {
-        var status: stat = stat()
-        return stat(path, &status) == 0 ? status.st_ino : nil
-    }
+    private static func inode(of path: String) -> UInt64? { FileStatus(of: path)?.inode }
 
     /// Returns when the process should exit.
     package func run() {
@@ -60,7 +58,7 @@ package final class ProxyProcess {
             checkDeadlines()
         }
         server?.closeListeners()
-        if Self.inode(of: socketPath) == socketInode { unlink(socketPath) }
+        if Self.inode(of: socketPath) == socketInode { FileEntry(socketPath).delete() }
         close(control)
         server?.stop()
         uplink.flush()

@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 
 /// Puts another directory in the place of the Raft directory, and keeps the old one.
 ///
@@ -22,7 +23,7 @@ package struct DirectorySwap: Sendable {
 
     package init(_ directory: String, passed: @escaping @Sendable (Step) -> Void = { _ in }) {
         path = DirectorySwap.real(directory)
-        isMountPoint = MountTable.isMountPoint(path)
+        isMountPoint = MountPoints.isPoint(path)
         self.passed = passed
     }
 
@@ -42,21 +43,21 @@ package struct DirectorySwap: Sendable {
 
     /// The directories of this kind that are there, oldest first: full paths.
     package func siblings(_ kind: String) throws(BastionError) -> [String] {
-        let folder = isMountPoint ? path : DurableFile.parent(of: path)
+        let folder = isMountPoint ? path : Paths.enclosingDirectory(of: path)
         let prefix = isMountPoint ? ".\(kind)-" : "\(DirectorySwap.last(path)).\(kind)-"
-        return try DurableFile.names(in: folder).filter { $0.hasPrefix(prefix) }.map { "\(folder)/\($0)" }
+        return try StoreFiles.names(in: folder).filter { $0.hasPrefix(prefix) }.map { "\(folder)/\($0)" }
     }
 
     /// The path of something kept under this name beside the Raft directory.
-    package func kept(_ name: String) -> String { (isMountPoint ? path : DurableFile.parent(of: path)) + "/" + name }
+    package func kept(_ name: String) -> String { (isMountPoint ? path : Paths.enclosingDirectory(of: path)) + "/" + name }
     package static func last(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
     /// What the directory holds itself: no folders kept by earlier swaps, nothing of the file system.
     package func content() throws(BastionError) -> [String] {
-        try DurableFile.names(in: path).filter { !$0.hasPrefix(".") && $0 != "lost+found" && $0 != DirectorySwap.markName }
+        try StoreFiles.names(in: path).filter { !$0.hasPrefix(".") && $0 != "lost+found" && $0 != DirectorySwap.markName }
     }
 
-    package var exists: Bool { DurableFile.exists(path) }
+    package var exists: Bool { Files.isReachable(path) }
 
     // MARK: Exchange
 
@@ -68,22 +69,22 @@ package struct DirectorySwap: Sendable {
             try exchangeContents(staged, aside)
             return true
         }
-        let parent = DurableFile.parent(of: path)
+        let parent = Paths.enclosingDirectory(of: path)
         guard exists else {
-            try DurableFile.rename(staged, to: path)
-            try DurableFile.syncDirectory(parent)
+            try StoreFiles.move(staged, to: path, flushes: false)
+            try StoreFiles.flushDirectory(parent)
             passed(.done)
             return false
         }
-        guard pgb_rename_exchange(staged, path) == 0 else { throw DurableFile.failure("exchange", path) }
+        guard FileEntry(staged).exchange(with: path) else { throw StoreFiles.failure("could not exchange", path) }
         passed(.exchanged)
-        do throws(BastionError) { try DurableFile.rename(staged, to: aside) } catch {
+        do throws(BastionError) { try StoreFiles.move(staged, to: aside, flushes: false) } catch {
             // A failure changes nothing: the old directory goes back to its place.
-            guard pgb_rename_exchange(staged, path) == 0 else { throw halfway(error, staged) }
+            guard FileEntry(staged).exchange(with: path) else { throw halfway(error, staged) }
             throw error
         }
         passed(.renamed)
-        try DurableFile.syncDirectory(parent)
+        try StoreFiles.flushDirectory(parent)
         passed(.done)
         return true
     }
@@ -98,25 +99,25 @@ package struct DirectorySwap: Sendable {
     private func exchangeContents(_ staged: String, _ aside: String) throws(BastionError) {
         let mark = Mark(staged: DirectorySwap.last(staged), aside: DirectorySwap.last(aside), names: try content())
         do throws(BastionError) {
-            try DurableFile.createDirectory(aside)
-            if let owner = FileOwner(of: path), geteuid() == 0 { chown(aside, owner.user, owner.group) }
+            try StoreFiles.createDirectory(aside)
+            if let owner = FileOwner(of: path), geteuid() == 0 { FileEntry(aside).setOwner(owner) }
             try writeMark(mark)
         } catch {
-            if !isUnfinished { rmdir(aside) }
+            if !isUnfinished { FileEntry(aside).deleteEmptyDirectory() }
             throw error
         }
         passed(.marked)
         for name in mark.names {
-            try DurableFile.rename("\(path)/\(name)", to: "\(aside)/\(name)")
+            try StoreFiles.move("\(path)/\(name)", to: "\(aside)/\(name)", flushes: false)
             passed(.movedAside)
         }
-        for name in try DurableFile.names(in: staged) {
-            try DurableFile.rename("\(staged)/\(name)", to: "\(path)/\(name)")
+        for name in try StoreFiles.names(in: staged) {
+            try StoreFiles.move("\(staged)/\(name)", to: "\(path)/\(name)", flushes: false)
             passed(.movedIn)
         }
-        try DurableFile.syncDirectory(aside)
-        try DurableFile.syncDirectory(staged)
-        rmdir(staged)
+        try StoreFiles.flushDirectory(aside)
+        try StoreFiles.flushDirectory(staged)
+        FileEntry(staged).deleteEmptyDirectory()
         try removeMark()
         passed(.done)
     }
@@ -129,23 +130,23 @@ package struct DirectorySwap: Sendable {
     }
 
     /// Whether a crash interrupted an exchange of contents.
-    package var isUnfinished: Bool { DurableFile.exists("\(path)/\(DirectorySwap.markName)") }
+    package var isUnfinished: Bool { Files.isReachable("\(path)/\(DirectorySwap.markName)") }
 
     /// Takes an interrupted exchange of contents back: everything is where it was before.
     package func takeBack() throws(BastionError) {
         guard let mark = try readMark() else { return }
         let (staged, aside) = ("\(path)/\(mark.staged)", "\(path)/\(mark.aside)")
-        try DurableFile.createDirectory(staged)
-        for name in try content() where DurableFile.exists("\(aside)/\(name)") || !mark.names.contains(name) {
-            try DurableFile.rename("\(path)/\(name)", to: "\(staged)/\(name)")
+        try StoreFiles.createDirectory(staged)
+        for name in try content() where Files.isReachable("\(aside)/\(name)") || !mark.names.contains(name) {
+            try StoreFiles.move("\(path)/\(name)", to: "\(staged)/\(name)", flushes: false)
             passed(.movedAside)
         }
-        for name in try DurableFile.names(in: aside) {
-            try DurableFile.rename("\(aside)/\(name)", to: "\(path)/\(name)")
+        for name in try StoreFiles.names(in: aside) {
+            try StoreFiles.move("\(aside)/\(name)", to: "\(path)/\(name)", flushes: false)
             passed(.movedIn)
         }
-        try DurableFile.syncDirectory(staged)
-        rmdir(aside)
+        try StoreFiles.flushDirectory(staged)
+        FileEntry(aside).deleteEmptyDirectory()
         try removeMark()
     }
 
@@ -176,12 +177,11 @@ package struct DirectorySwap: Sendable {
         do { bytes = try Array(encoder.encode(mark)) } catch {
             throw BastionError(.internal, "could not encode a marker", detail: "\(error)")
         }
-        let file = "\(path)/\(DirectorySwap.markName)"
-        guard pgb_write_durably(file, bytes, bytes.count, 0o600) == 0 else { throw DurableFile.failure("write", file) }
+        try StoreFiles.replace(bytes, at: "\(path)/\(DirectorySwap.markName)")
     }
 
     private func readMark() throws(BastionError) -> Mark? {
-        guard let bytes = try DurableFile.read("\(path)/\(DirectorySwap.markName)", limit: 65_536) else { return nil }
+        guard let bytes = try StoreFiles.read("\(path)/\(DirectorySwap.markName)", limit: 65_536) else { return nil }
         do { return try JSONDecoder().decode(Mark.self, from: Data(bytes)) } catch {
             throw BastionError(.corrupt, "\"\(path)/\(DirectorySwap.markName)\" cannot be read", detail: "\(error)")
         }
@@ -189,63 +189,18 @@ package struct DirectorySwap: Sendable {
 
     /// Everything that was moved is durable before the mark goes.
     private func removeMark() throws(BastionError) {
-        try DurableFile.syncDirectory(path)
-        guard unlink("\(path)/\(DirectorySwap.markName)") == 0 else {
-            throw DurableFile.failure("remove", "\(path)/\(DirectorySwap.markName)")
+        try StoreFiles.flushDirectory(path)
+        guard FileEntry("\(path)/\(DirectorySwap.markName)").delete() else {
+            throw StoreFiles.failure("could not remove", "\(path)/\(DirectorySwap.markName)")
         }
         passed(.unmarked)
-        try DurableFile.syncDirectory(path)
+        try StoreFiles.flushDirectory(path)
     }
 
     /// Without trailing slashes and links; a missing directory by its parent.
     private static func real(_ directory: String) -> String {
-        if let found = resolve(directory) { return found }
-        let parent = resolve(DurableFile.parent(of: directory)) ?? DurableFile.parent(of: directory)
+        if let found = Paths.canonical(directory) { return found }
+        let parent = Paths.canonical(Paths.enclosingDirectory(of: directory)) ?? Paths.enclosingDirectory(of: directory)
         return (parent == "/" ? "" : parent) + "/" + last(directory)
-    }
-
-    private static func resolve(_ path: String) -> String? {
-        guard let found = realpath(path, nil) else { return nil }
-        defer { free(found) }
-        return String(cString: found)
-    }
-}
-
-/// What this process sees as mounted.
-enum MountTable {
-    /// Also for a directory bound onto another one of the same file system.
-    static func isMountPoint(_ path: String) -> Bool {
-        guard let file = fopen("/proc/self/mountinfo", "re") else { return isOtherFileSystem(path) }
-        defer { fclose(file) }
-        var line: UnsafeMutablePointer<CChar>?
-        var capacity = 0
-        defer { free(line) }
-        while getline(&line, &capacity, file) > 0 {
-            guard let line else { break }
-            let fields = String(cString: line).split(separator: " ")
-            if fields.count > 4, unescaped(fields[4]) == path { return true }
-        }
-        return false
-    }
-
-    private static func isOtherFileSystem(_ path: String) -> Bool {
-        var (own, above) = (stat(), stat())
-        return stat(path, &own) == 0 && stat("\(path)/..", &above) == 0 && own.st_dev != above.st_dev
-    }
-
-    /// The kernel writes blanks and the like as `\040`.
-    private static func unescaped(_ field: Substring) -> String {
-        var bytes: [UInt8] = []
-        var rest = field.utf8[...]
-        while let byte = rest.first {
-            if byte == UInt8(ascii: "\\"), let number = UInt8(String(decoding: rest.dropFirst().prefix(3), as: UTF8.self), radix: 8) {
-                bytes.append(number)
-                rest = rest.dropFirst(4)
-            } else {
-                bytes.append(byte)
-                rest = rest.dropFirst()
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }

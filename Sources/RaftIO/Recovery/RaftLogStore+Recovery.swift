@@ -1,10 +1,11 @@
 import ClusterModel
+import Host
 
 extension RaftLogStore {
     /// Who a stopped directory says it is, and how often its log was written; nil without state. Begins no generation and
     /// changes nothing.
     package static func storedIdentity(in directory: String) throws(BastionError) -> (identity: StableIdentity, writes: UInt64)? {
-        guard DurableFile.exists("\(directory)/\(StableStore.fileName)") else { return nil }
+        guard Files.isReachable("\(directory)/\(StableStore.fileName)") else { return nil }
         try requireUnused(directory: directory)
         let copy = try StoppedCopy(of: directory)
         defer { copy.remove() }

@@ -1,6 +1,7 @@
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 
 /// `RESTORED.json`: a one-time permission to start as the only voter of a new cluster, and the way back.
 ///
@@ -55,7 +56,7 @@ package struct RestoredMarker: Codable, Sendable, Hashable {
     package static func consumed(in directory: String) throws(BastionError) -> RestoredMarker? { try read(directory, consumedName) }
 
     private static func read(_ directory: String, _ name: String) throws(BastionError) -> RestoredMarker? {
-        guard let bytes = try DurableFile.read("\(directory)/\(name)", limit: 65_536) else { return nil }
+        guard let bytes = try StoreFiles.read("\(directory)/\(name)", limit: 65_536) else { return nil }
         do { return try JSONDecoder().decode(RestoredMarker.self, from: Data(bytes)) } catch {
             throw BastionError(.corrupt, "\"\(directory)/\(name)\" cannot be read", detail: "\(error)")
         }
@@ -63,8 +64,8 @@ package struct RestoredMarker: Codable, Sendable, Hashable {
 
     /// After the first commit: the restored directory is the node's own from now on. Nothing to do without a marker.
     package static func consume(in directory: String) throws(BastionError) {
-        guard DurableFile.exists("\(directory)/\(fileName)") else { return }
-        try DurableFile.rename("\(directory)/\(fileName)", to: "\(directory)/\(consumedName)")
-        try DurableFile.syncDirectory(directory)
+        guard Files.isReachable("\(directory)/\(fileName)") else { return }
+        try StoreFiles.move("\(directory)/\(fileName)", to: "\(directory)/\(consumedName)", flushes: false)
+        try StoreFiles.flushDirectory(directory)
     }
 }

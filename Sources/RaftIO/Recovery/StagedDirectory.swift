@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import RaftCore
 
 /// A complete Raft directory of one voter, written beside the one it is to replace.
@@ -42,12 +43,12 @@ package struct StagedDirectory {
         self.path = path
         try delete(path)
         do throws(BastionError) {
-            try DurableFile.createDirectory(path)
+            try StoreFiles.createDirectory(path)
             let lock = try DirectoryLock(directory: path)
             try StagedDirectory.writeStores(path, content)
-            for (name, bytes) in content.files.sorted(by: { $0.key < $1.key }) { try DurableFile.write(bytes, to: "\(path)/\(name)") }
+            for (name, bytes) in content.files.sorted(by: { $0.key < $1.key }) { try StoreFiles.recreate(bytes, at: "\(path)/\(name)") }
             try DurableTree.seal(path, owner: owner)
-            try DurableFile.syncDirectory(DurableFile.parent(of: path))
+            try StoreFiles.flushDirectory(Paths.enclosingDirectory(of: path))
             self.lock = lock
         } catch {
             // Half a directory is of no use to anybody. What cannot be deleted either is written anew by the next attempt.
@@ -58,22 +59,22 @@ package struct StagedDirectory {
 
     /// Whether this is a staged directory that did not come into its place. What else is found at its path may be the old one.
     package static func isUnused(_ path: String, of cluster: ClusterID) throws(BastionError) -> Bool {
-        guard !DurableFile.exists("\(DurableFile.parent(of: path))/\(DirectorySwap.markName)") else { return false }
+        guard !Files.isReachable("\(Paths.enclosingDirectory(of: path))/\(DirectorySwap.markName)") else { return false }
         return try RestoredMarker.unconsumed(in: path)?.clusterID == cluster
     }
 
     /// An empty directory: what `node reset` puts in the place of the old one. Whatever is at the path stays, also a dangling link.
     package static func makeEmpty(_ path: String, owner: FileOwner?) throws(BastionError) {
-        guard DurableTree.kind(path) == nil else {
+        guard !Files.exists(path) else {
             throw BastionError(
                 .preconditionFailed, "could not create \"\(path)\": it exists",
                 hint: "if it is a symbolic link, check that its target exists")
         }
         do throws(BastionError) {
-            try DurableFile.createDirectory(path)
+            try StoreFiles.createDirectory(path)
             try DurableTree.seal(path, owner: owner)
         } catch {
-            rmdir(path)
+            FileEntry(path).deleteEmptyDirectory()
             throw error
         }
     }
@@ -85,7 +86,7 @@ package struct StagedDirectory {
         try entries.initialise()
         try entries.write([], replacingAllBehind: EntryStore.Position(index: content.index, term: term))
         try entries.checkpoint()
-        try DurableFile.createDirectory("\(path)/snapshots")
+        try StoreFiles.createDirectory("\(path)/snapshots")
         var snapshots = SnapshotStore(directory: path, retain: 1)
         snapshots.clusterID = content.clusterID
         let membership = Membership(voters: [ServerID(content.memberID.rawValue)])
@@ -103,51 +104,28 @@ package struct StagedDirectory {
     }
 }
 
-/// Who the files of a directory belong to.
-package struct FileOwner: Sendable, Hashable {
-    package var user: UInt32
-    package var group: UInt32
-    package init(user: UInt32, group: UInt32) {
-        self.user = user
-        self.group = group
-    }
-
-    /// nil when there is nothing at `path`.
-    package init?(of path: String) {
-        var status = stat()
-        guard stat(path, &status) == 0 else { return nil }
-        self.init(user: status.st_uid, group: status.st_gid)
-    }
-}
-
 /// Whole trees of files.
 enum DurableTree {
     /// Gives everything to `owner`, the folders mode 0700, and fsyncs every file and folder, the inner ones first.
     static func seal(_ path: String, owner: FileOwner?) throws(BastionError) {
-        for name in try DurableFile.names(in: path) {
+        for name in try StoreFiles.names(in: path) {
             let inner = "\(path)/\(name)"
             if isDirectory(inner) {
                 try seal(inner, owner: owner)
                 continue
             }
-            let descriptor = open(inner, O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
-            guard descriptor >= 0 else { throw DurableFile.failure("open", inner) }
-            defer { close(descriptor) }
+            guard let file = OpenFile(inner, flags: O_RDONLY | O_NOFOLLOW) else { throw StoreFiles.failure("could not open", inner) }
             if let owner, geteuid() == 0 {
-                guard fchown(descriptor, owner.user, owner.group) == 0 else { throw DurableFile.failure("change the owner of", inner) }
+                guard file.setOwner(owner) else { throw StoreFiles.failure("could not change the owner of", inner) }
             }
-            guard fsync(descriptor) == 0 else { throw DurableFile.syncFailure(inner) }
+            guard file.flush() else { throw StoreFiles.flushFailure(inner) }
         }
-        guard chmod(path, 0o700) == 0 else { throw DurableFile.failure("change the mode of", path) }
+        guard FileEntry(path).setMode(0o700) else { throw StoreFiles.failure("could not change the mode of", path) }
         if let owner, geteuid() == 0 {
-            guard chown(path, owner.user, owner.group) == 0 else { throw DurableFile.failure("change the owner of", path) }
+            guard FileEntry(path).setOwner(owner) else { throw StoreFiles.failure("could not change the owner of", path) }
         }
-        try DurableFile.syncDirectory(path)
+        try StoreFiles.flushDirectory(path)
     }
 
-    static func isDirectory(_ path: String) -> Bool { kind(path) == S_IFDIR }
-    static func kind(_ path: String) -> mode_t? {
-        var status = stat()
-        return lstat(path, &status) == 0 ? status.st_mode & S_IFMT : nil
-    }
+    static func isDirectory(_ path: String) -> Bool { FileStatus(ofEntry: path)?.kind == .directory }
 }

@@ -1,6 +1,7 @@
 import ClusterModel
 import Digests
 import FoundationEssentials
+import Host
 import RaftCore
 
 /// The folder `snapshots/`: one folder `<term>-<index>` for each finished snapshot (ST6).
@@ -43,20 +44,20 @@ struct SnapshotStore {
 
     /// Finished snapshots, newest first.
     func finished() throws(BastionError) -> [Name] {
-        try DurableFile.names(in: path).compactMap { Name(folder: $0) }.sorted(by: >)
+        try StoreFiles.names(in: path).compactMap { Name(folder: $0) }.sorted(by: >)
     }
 
     /// Durable when it returns; a valid snapshot of the same name is left as it is.
     func save(_ snapshot: Snapshot) throws(BastionError) {
         let name = Name(term: snapshot.term, index: snapshot.index)
         let target = "\(path)/\(name.folder)"
-        if DurableFile.exists(target) {
+        if Files.isReachable(target) {
             if try isStored(snapshot, as: name) { return }
-            try DurableFile.rename(target, to: "\(path)/\(SnapshotStore.temporaryPrefix)damaged-\(name.folder)")
+            try StoreFiles.move(target, to: "\(path)/\(SnapshotStore.temporaryPrefix)damaged-\(name.folder)", flushes: false)
         }
         try removeUnfinished()
         let temporary = "\(path)/\(SnapshotStore.temporaryPrefix)\(name.folder)"
-        try DurableFile.createDirectory(temporary)
+        try StoreFiles.createDirectory(temporary)
         do throws(BastionError) {
             let membership = try encode(MembershipFile(snapshot.membership))
             let manifest = SnapshotManifest(
@@ -64,24 +65,24 @@ struct SnapshotStore {
                 clusterID: clusterID, stateBytes: snapshot.data.count,
                 stateSHA256: SHA256.hex(snapshot.data),
                 membershipSHA256: SHA256.hex(membership))
-            try DurableFile.write(snapshot.data, to: "\(temporary)/state")
-            try DurableFile.write(membership, to: "\(temporary)/membership")
-            try DurableFile.write(try encode(manifest), to: "\(temporary)/manifest.json")
-            try DurableFile.syncDirectory(temporary)
-            try DurableFile.rename(temporary, to: target)
+            try StoreFiles.recreate(snapshot.data, at: "\(temporary)/state")
+            try StoreFiles.recreate(membership, at: "\(temporary)/membership")
+            try StoreFiles.recreate(try encode(manifest), at: "\(temporary)/manifest.json")
+            try StoreFiles.flushDirectory(temporary)
+            try StoreFiles.move(temporary, to: target, flushes: false)
         } catch {
             // The first error counts; an unfinished folder that stays is never read.
-            do throws(BastionError) { try DurableFile.removeDirectory(temporary) } catch {}
+            do throws(BastionError) { try StoreFiles.removeDirectory(temporary) } catch {}
             throw error
         }
-        try DurableFile.syncDirectory(path)
+        try StoreFiles.flushDirectory(path)
     }
 
     /// Reads and verifies one snapshot; any difference from its manifest is `.corrupt`.
     func load(_ name: Name) throws(BastionError) -> Snapshot {
         let folder = "\(path)/\(name.folder)"
         func part(_ file: String, _ limit: Int) throws(BastionError) -> [UInt8] {
-            guard let bytes = try DurableFile.read("\(folder)/\(file)", limit: limit) else {
+            guard let bytes = try StoreFiles.read("\(folder)/\(file)", limit: limit) else {
                 throw damaged(name, "file \"\(file)\" is missing")
             }
             return bytes
@@ -117,15 +118,15 @@ struct SnapshotStore {
 
     /// At start: removes what a crash left unfinished, and makes the names of the finished ones durable.
     func settle() throws(BastionError) {
-        guard DurableFile.exists(path) else { return }
+        guard Files.isReachable(path) else { return }
         try removeUnfinished()
-        try DurableFile.syncDirectory(path)
+        try StoreFiles.flushDirectory(path)
     }
 
     /// Folders that a crash left unfinished.
     func removeUnfinished() throws(BastionError) {
-        for name in try DurableFile.names(in: path) where name.hasPrefix(SnapshotStore.temporaryPrefix) {
-            try DurableFile.removeDirectory("\(path)/\(name)")
+        for name in try StoreFiles.names(in: path) where name.hasPrefix(SnapshotStore.temporaryPrefix) {
+            try StoreFiles.removeDirectory("\(path)/\(name)")
         }
     }
 
@@ -141,8 +142,8 @@ struct SnapshotStore {
     /// Renamed first, so that a crash in the middle leaves no folder that looks finished.
     private func remove(_ name: Name) throws(BastionError) {
         let doomed = "\(path)/\(SnapshotStore.temporaryPrefix)old-\(name.folder)"
-        try DurableFile.rename("\(path)/\(name.folder)", to: doomed)
-        try DurableFile.removeDirectory(doomed)
+        try StoreFiles.move("\(path)/\(name.folder)", to: doomed, flushes: false)
+        try StoreFiles.removeDirectory(doomed)
     }
 
     private func encode(_ value: some Encodable) throws(BastionError) -> [UInt8] {

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// The file `commits`: how many transactions each database had committed, written after every commit, without fsync.
 ///
@@ -20,7 +21,7 @@ final class CommitMark {
     private static let slotStride = 4096
 
     private let path: String
-    private let descriptor: Int32
+    private let file: OpenFile
     private let memberID: MemberID
     private var sequence: UInt64 = 0
     private(set) var value: Value?
@@ -30,13 +31,13 @@ final class CommitMark {
         path = "\(directory)/commits"
         self.memberID = memberID
         if isNew {
-            try DurableFile.write([UInt8](repeating: 0, count: 2 * CommitMark.slotStride), to: path)
+            try StoreFiles.recreate([UInt8](repeating: 0, count: 2 * CommitMark.slotStride), at: path)
         }
-        descriptor = open(path, O_RDWR | O_CLOEXEC)
-        guard descriptor >= 0 else {
+        guard let file = OpenFile(path, flags: O_RDWR) else {
             if errno == ENOENT { throw RaftLogStore.corrupt("file \"\(path)\" is missing") }
-            throw DurableFile.failure("open", path)
+            throw StoreFiles.failure("could not open", path)
         }
+        self.file = file
         guard !isNew else { return }
         for slot in 0..<2 {
             guard let found = read(slot), found.sequence > sequence else { continue }
@@ -45,23 +46,19 @@ final class CommitMark {
         if value == nil { throw RaftLogStore.corrupt("file \"\(path)\" holds no valid mark") }
     }
 
-    deinit { close(descriptor) }
-
     /// Overwrites the older slot. A full disk cannot matter here: the blocks exist, and a mark that stays behind only
     /// detects less.
     func write(_ new: Value) throws(BastionError) {
         sequence += 1
         value = new
         let bytes = encoded(sequence, new)
-        let offset = off_t(Int(sequence % 2) * CommitMark.slotStride)
-        let count = bytes.withUnsafeBytes { pwrite(descriptor, $0.baseAddress, $0.count, offset) }
-        guard count == bytes.count || errno == ENOSPC || errno == EDQUOT else {
-            throw DurableFile.failure("write", path)
+        guard file.write(bytes, at: Int(sequence % 2) * CommitMark.slotStride) || SystemError.last.isDiskFull else {
+            throw StoreFiles.failure("could not write", path)
         }
     }
 
     func sync() throws(BastionError) {
-        guard fsync(descriptor) == 0 else { throw DurableFile.syncFailure(path) }
+        guard file.flush() else { throw StoreFiles.flushFailure(path) }
     }
 
     private func encoded(_ sequence: UInt64, _ value: Value) -> [UInt8] {
@@ -79,7 +76,7 @@ final class CommitMark {
     private func read(_ slot: Int) -> (sequence: UInt64, value: Value)? {
         var bytes = [UInt8](repeating: 0, count: CommitMark.slotBytes)
         let offset = off_t(slot * CommitMark.slotStride)
-        let count = bytes.withUnsafeMutableBytes { pread(descriptor, $0.baseAddress, $0.count, offset) }
+        let count = bytes.withUnsafeMutableBytes { pread(file.descriptor, $0.baseAddress, $0.count, offset) }
         guard count == bytes.count else { return nil }
         let numbers = bytes.withUnsafeBytes { raw in
             (0..<5).map { UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: $0 * 8, as: UInt64.self)) }

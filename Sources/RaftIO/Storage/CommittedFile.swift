@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import RaftCore
 
 /// The file `committed`: the highest index this node knew to be committed, so that a stopped directory can tell what was
@@ -20,18 +21,14 @@ struct CommittedFile {
     }
 
     func read() throws(BastionError) -> LogIndex {
-        guard let bytes = try DurableFile.read(path, limit: 4_096), bytes.count == CommittedFile.count else { return .zero }
+        guard let bytes = try StoreFiles.read(path, limit: 4_096), bytes.count == CommittedFile.count else { return .zero }
         let index = bytes.withUnsafeBytes { UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self)) }
         return encoded(index) == bytes ? LogIndex(index) : .zero
     }
 
     /// - Returns: false when it could not be written; the entries themselves are not concerned.
     func write(_ index: LogIndex) -> Bool {
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
-        let bytes = encoded(index.rawValue)
-        return bytes.withUnsafeBytes { pwrite(descriptor, $0.baseAddress, $0.count, 0) } == bytes.count
+        OpenFile(path, flags: O_WRONLY | O_CREAT)?.write(encoded(index.rawValue), at: 0) == true
     }
 
     private func encoded(_ index: UInt64) -> [UInt8] {

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import RaftCore
 
 /// What a stopped node's Raft directory holds, read without changing it: for `raft recover`, `doctor` and backups.
@@ -16,7 +17,7 @@ package struct StoreInspection: Sendable {
 extension RaftLogStore {
     /// Throws `.nodeRunning` while a daemon uses the directory; makes nothing.
     package static func requireUnused(directory: String) throws(BastionError) {
-        guard DurableFile.exists("\(directory)/LOCK") else { return }
+        guard Files.isReachable("\(directory)/LOCK") else { return }
         _ = try DirectoryLock(directory: directory)
     }
 
@@ -25,10 +26,10 @@ extension RaftLogStore {
     ///
     /// - Throws: `.nodeRunning` while a daemon uses it; `.notFound` when there is none; `.corrupt`.
     package static func inspect(directory: String) throws(BastionError) -> StoreInspection {
-        guard DurableFile.exists("\(directory)/\(StableStore.fileName)") else {
+        guard Files.isReachable("\(directory)/\(StableStore.fileName)") else {
             throw BastionError(.notFound, "there is no Raft state in \"\(directory)\"")
         }
-        let lock = DurableFile.exists("\(directory)/LOCK") ? try DirectoryLock(directory: directory) : nil
+        let lock = Files.isReachable("\(directory)/LOCK") ? try DirectoryLock(directory: directory) : nil
         defer { withExtendedLifetime(lock) {} }
         let copy = try StoppedCopy(of: directory)
         defer { copy.remove() }

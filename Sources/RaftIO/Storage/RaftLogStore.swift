@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import RaftCore
 
 /// The durable memory of one Raft member: identity, term and vote, log, snapshots (ST1-ST11).
@@ -50,9 +51,9 @@ package final class RaftLogStore: @unchecked Sendable {
     package static func open(
         directory: String, snapshotRetain: Int = defaultSnapshotRetain
     ) throws(BastionError) -> RaftLogStore {
-        try DurableFile.createDirectory(directory)
+        try StoreFiles.createDirectory(directory)
         let lock = try DirectoryLock(directory: directory)
-        let isNew = !DurableFile.exists("\(directory)/\(StableStore.fileName)")
+        let isNew = !Files.isReachable("\(directory)/\(StableStore.fileName)")
         if isNew {
             try VerifiedDirectory.create(directory, memberID: MemberID(rawValue: .random(in: 1 ... .max)))
         }
@@ -66,7 +67,7 @@ package final class RaftLogStore: @unchecked Sendable {
         let before = verified.record.identity
         previousStart = isNew ? nil : (before.generation, before.startID)
         previousWrites = verified.entries.meta.commits
-        warnings = verified.content.warnings + DurableFile.exposure(of: verified.path)
+        warnings = verified.content.warnings + StoreFiles.exposure(of: verified.path)
         files = OpenFiles(lock: verified.lock, stable: verified.stable, entries: verified.entries)
         (mark, snapshots) = (verified.mark, verified.snapshots)
         record = verified.record

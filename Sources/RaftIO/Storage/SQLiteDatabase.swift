@@ -1,6 +1,7 @@
 import CSQLite
 import ClusterModel
 import Glibc
+import Host
 
 /// One SQLite database of the Raft directory: write-ahead journal, every commit fsynced, one exclusive user.
 ///
@@ -20,10 +21,8 @@ final class SQLiteDatabase {
     init(path: String, create: Bool) throws(BastionError) {
         self.path = path
         if create {
-            let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-            guard descriptor >= 0 else { throw DurableFile.failure("create", path) }
-            close(descriptor)
-        } else if try DurableFile.size(path) < SQLiteDatabase.smallestFile {
+            guard OpenFile(path, flags: O_RDWR | O_CREAT) != nil else { throw StoreFiles.failure("could not create", path) }
+        } else if try StoreFiles.size(path) < SQLiteDatabase.smallestFile {
             // SQLite would take an empty file for a new database and write to it (ST5).
             throw RaftLogStore.corrupt("file \"\(path)\" is missing or truncated")
         }
@@ -129,7 +128,7 @@ final class SQLiteDatabase {
             SQLITE_FORMAT:
             return RaftLogStore.corrupt("database \"\(path)\" is damaged", detail: detail)
         case SQLITE_FULL:
-            return DurableFile.noSpace(path)
+            return StoreFiles.noSpace(path)
         case SQLITE_BUSY, SQLITE_LOCKED:
             return BastionError(.nodeRunning, "database \"\(path)\" is in use by another process", detail: detail)
         default:

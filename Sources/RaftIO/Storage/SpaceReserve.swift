@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// The file `reserve`: disk space kept so that a full disk first raises an alarm and only later stops the node (ST7).
 struct SpaceReserve {
@@ -18,19 +19,14 @@ struct SpaceReserve {
     mutating func giveUp() -> Bool {
         guard isHeld else { return false }
         isHeld = false
-        return unlink(path) == 0
+        return FileEntry(path).delete()
     }
 
     private static func allocate(_ path: String) -> Bool {
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
-        var status = stat()
-        if fstat(descriptor, &status) == 0, status.st_size >= off_t(bytes), status.st_blocks * 512 >= bytes {
-            return true
-        }
-        if posix_fallocate(descriptor, 0, off_t(bytes)) == 0 { return true }
-        unlink(path)
+        guard let file = OpenFile(path, flags: O_WRONLY | O_CREAT) else { return false }
+        if let status = file.status, status.size >= bytes, status.allocatedBytes >= bytes { return true }
+        if file.allocate(bytes: bytes) { return true }
+        FileEntry(path).delete()
         return false
     }
 }

@@ -2,6 +2,7 @@ import CLinux
 import ClusterModel
 import FoundationEssentials
 import Glibc
+import Host
 
 /// A private copy of the small files of a stopped Raft directory; its snapshots are read where they are.
 struct StoppedCopy {
@@ -14,19 +15,19 @@ struct StoppedCopy {
     init(of directory: String) throws(BastionError) {
         original = directory
         let base = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"
-        var template = Array("\(base)/pgbastion-stopped-XXXXXX".utf8CString)
-        guard template.withUnsafeMutableBufferPointer({ $0.baseAddress.flatMap { mkdtemp($0) } }) != nil else {
-            throw DurableFile.failure("create a directory in", base)
+        guard let made = FileEntry.makeTemporaryDirectory(prefix: "\(base)/pgbastion-stopped-") else {
+            throw StoreFiles.failure("could not create a directory in", base)
         }
-        path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        path = made
         do throws(BastionError) {
             for name in StoppedCopy.files { try copy(name) }
-            guard let absolute = realpath("\(directory)/snapshots", nil) else {
+            guard let absolute = Paths.canonical("\(directory)/snapshots") else {
                 if errno == ENOENT { return }
-                throw DurableFile.failure("examine", "\(directory)/snapshots")
+                throw StoreFiles.failure("could not examine", "\(directory)/snapshots")
             }
-            defer { free(absolute) }
-            guard symlink(absolute, "\(path)/snapshots") == 0 else { throw DurableFile.failure("create", "\(path)/snapshots") }
+            guard FileEntry("\(path)/snapshots").makeSymbolicLink(to: absolute) else {
+                throw StoreFiles.failure("could not create", "\(path)/snapshots")
+            }
         } catch {
             remove()
             throw error
@@ -34,9 +35,9 @@ struct StoppedCopy {
     }
 
     func remove() {
-        unlink("\(path)/snapshots")
-        for name in StoppedCopy.files + ["LOCK", "stable.db-shm", "raft.db-shm"] { unlink("\(path)/\(name)") }
-        rmdir(path)
+        FileEntry("\(path)/snapshots").delete()
+        for name in StoppedCopy.files + ["LOCK", "stable.db-shm", "raft.db-shm"] { FileEntry("\(path)/\(name)").delete() }
+        FileEntry(path).deleteEmptyDirectory()
     }
 
     /// The error with the name of the directory that was copied.
@@ -49,21 +50,16 @@ struct StoppedCopy {
 
     /// A missing file is left for the reader to miss.
     private func copy(_ name: String) throws(BastionError) {
-        let source = open("\(original)/\(name)", O_RDONLY | O_CLOEXEC)
-        guard source >= 0 else {
+        let (from, to) = ("\(original)/\(name)", "\(path)/\(name)")
+        guard let source = OpenFile(from) else {
             if errno == ENOENT { return }
-            throw DurableFile.failure("open", "\(original)/\(name)")
+            throw StoreFiles.failure("could not open", from)
         }
-        defer { close(source) }
-        let target = open("\(path)/\(name)", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard target >= 0 else { throw DurableFile.failure("create", "\(path)/\(name)") }
-        defer { close(target) }
-        var piece = [UInt8](repeating: 0, count: StoppedCopy.pieceBytes)
+        guard let target = OpenFile(to, flags: O_WRONLY | O_CREAT | O_EXCL) else { throw StoreFiles.failure("could not create", to) }
         while true {
-            let count = piece.withUnsafeMutableBytes { read(source, $0.baseAddress, $0.count) }
-            guard count >= 0 else { throw DurableFile.failure("read", "\(original)/\(name)") }
-            if count == 0 { return }
-            guard pgb_write_all(target, piece, count) == 0 else { throw DurableFile.failure("write", "\(path)/\(name)") }
+            guard let piece = source.read(limit: StoppedCopy.pieceBytes) else { throw StoreFiles.failure("could not read", from) }
+            if piece.isEmpty { return }
+            guard target.write(piece) else { throw StoreFiles.failure("could not write", to) }
         }
     }
 }

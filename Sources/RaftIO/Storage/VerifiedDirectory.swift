@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import RaftCore
 
 /// A Raft directory that was locked, read and verified as a whole (ST3, ST4); until here nothing in it was changed.
@@ -61,7 +62,7 @@ struct VerifiedDirectory {
     static func create(_ path: String, memberID: MemberID) throws(BastionError) {
         try refuseRemains(path)
         for name in ["raft.db", "raft.db-wal", "raft.db-journal", "stable.db.new", "stable.db.new-wal", "commits"] {
-            unlink("\(path)/\(name)")
+            FileEntry("\(path)/\(name)").delete()
         }
         let entries = try EntryStore(directory: path, create: true)
         entries.memberID = memberID
@@ -70,7 +71,7 @@ struct VerifiedDirectory {
         let mark = try CommitMark(directory: path, memberID: memberID, isNew: true)
         try mark.write(CommitMark.Value(stable: 1, raft: entries.meta.commits))
         try mark.sync()
-        try DurableFile.createDirectory("\(path)/snapshots")
+        try StoreFiles.createDirectory("\(path)/snapshots")
         try writeStable(
             path,
             StableRecord(
@@ -80,9 +81,9 @@ struct VerifiedDirectory {
 
     private static func writeStable(_ path: String, _ record: StableRecord) throws(BastionError) {
         try writeClosed(path, fileName: "stable.db.new", record)
-        unlink("\(path)/stable.db.new-wal")
-        try DurableFile.rename("\(path)/stable.db.new", to: "\(path)/stable.db")
-        try DurableFile.syncDirectory(path)
+        FileEntry("\(path)/stable.db.new-wal").delete()
+        try StoreFiles.move("\(path)/stable.db.new", to: "\(path)/stable.db", flushes: false)
+        try StoreFiles.flushDirectory(path)
     }
 
     /// The database is closed when this returns.
@@ -97,7 +98,7 @@ struct VerifiedDirectory {
         let snapshots = SnapshotStore(directory: path, retain: 1)
         let hasSnapshots = try !snapshots.finished().isEmpty
         var hasEntries = false
-        if try DurableFile.size("\(path)/raft.db") > 0 {
+        if try StoreFiles.size("\(path)/raft.db") > 0 {
             hasEntries = try EntryStore(directory: path, create: true).holdsEntries()
         }
         if hasSnapshots || hasEntries {

@@ -1,7 +1,8 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
 import FoundationEssentials
+import Host
+import LocalNode
 import Operations
 
 /// `pgbastion context add NAME --addr URL ...`
@@ -16,7 +17,7 @@ struct ContextAddCommand: LocalCommand {
             throw BastionError(.usage, "\"\(name)\" is not a valid context name: use letters, digits, '.', '_' and '-'")
         }
         // Kept for every directory that commands are typed in later.
-        func path(_ name: String) -> String? { arguments.text(name).map { TypedPath.absolute($0, home: environment["HOME"]) } }
+        func path(_ name: String) -> String? { arguments.text(name).map { Paths.absolute($0, home: environment["HOME"]) } }
         let endpoints = arguments.list("addr").flatMap { $0.split(separator: ",").map(String.init) }
         for endpoint in endpoints { try ClientConnection.check(address: endpoint) }
         let expected = try fingerprints(arguments, endpoints)

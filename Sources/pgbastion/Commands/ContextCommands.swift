@@ -1,7 +1,7 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
 import FoundationEssentials
+import LocalNode
 import Operations
 
 private var contextsPath: String? { ContextFile.path(ProcessInfo.processInfo.environment) }

@@ -1,6 +1,8 @@
 import Bastion
 import ClusterModel
 import CommandLineInterface
+import Diagnostics
+import LocalNode
 import Operations
 
 /// What the client does itself for `doctor`, `upgrade-check` and `hba set`.

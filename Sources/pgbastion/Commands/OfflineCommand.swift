@@ -1,7 +1,7 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
 import Operations
+import RunbookHost
 
 /// `backup ...`, `restore`, `raft recover`, `node reset`, `config init`, `migrate ...`: each is one operation, carried out here.
 struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {

@@ -1,8 +1,11 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
+import Diagnostics
 import FoundationEssentials
+import Host
+import LocalNode
 import Operations
+import RunbookHost
 import Runbooks
 
 /// The commands that plan, run and test runbooks.
@@ -23,8 +26,8 @@ enum RunbookCommandList {
 
     static func writeReport(_ text: String, _ path: String, _ terminal: Terminal) throws(BastionError) {
         guard path != "-" else { return terminal.write(text) }
-        do { try Data(text.utf8).write(to: URL(filePath: path)) } catch {
-            throw BastionError(.io, "the report \"\(path)\" cannot be written", detail: "\(error)")
+        do { try DurableFiles.writeInPlace(Array(text.utf8), to: path) } catch {
+            throw BastionError(.io, "the report \"\(path)\" cannot be written", detail: error.detail)
         }
     }
 }

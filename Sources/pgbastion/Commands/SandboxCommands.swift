@@ -1,6 +1,6 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
+import LocalSandbox
 import Operations
 
 private func sandboxDirectory(_ arguments: ParsedArguments) -> String {

@@ -2,6 +2,7 @@ import Bastion
 import ClusterModel
 import CommandLineInterface
 import FoundationEssentials
+import LocalNode
 import Operations
 
 /// `pgbastion serve`

@@ -1,6 +1,6 @@
-import Bastion
 import ClusterModel
 import CommandLineInterface
+import Diagnostics
 import Operations
 
 /// `pgbastion support-bundle`

@@ -6,8 +6,10 @@ import NodeCore
 import Operations
 import RaftCore
 
-@testable import Bastion
+@testable import Backups
+@testable import LocalNode
 @testable import RaftIO
+@testable import Recovery
 
 /// States that no cluster made, put where a cluster finds them.
 enum AlteredState {

@@ -1,4 +1,5 @@
-import Bastion
+
+@testable import LocalSandbox
 
 /// The client program as an operator runs it on one node.
 enum ClientProgram {

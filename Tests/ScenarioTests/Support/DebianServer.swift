@@ -1,7 +1,8 @@
-import Bastion
 import Glibc
 import PostgresControl
 import PostgresTestKit
+
+@testable import LocalSandbox
 
 /// A PostgreSQL in Debian's layout, made by Debian's own programs before pgbastion: configuration outside the data directory.
 ///

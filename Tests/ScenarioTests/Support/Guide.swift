@@ -1,5 +1,6 @@
-import Bastion
 import PostgresControl
+
+@testable import LocalSandbox
 
 /// The guide's procedures on a sandbox: its `curl` and `pgbastion` lines run as written, by bash.
 ///

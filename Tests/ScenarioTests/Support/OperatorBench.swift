@@ -1,4 +1,5 @@
-import Bastion
+
+@testable import LocalSandbox
 
 /// An operator's machine: the configuration of one cluster, and a context `green` for another one.
 struct OperatorBench {

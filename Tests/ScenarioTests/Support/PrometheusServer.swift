@@ -1,7 +1,8 @@
-import Bastion
 import FoundationEssentials
 import Glibc
 import PostgresTestKit
+
+@testable import LocalSandbox
 
 /// A real Prometheus that reads the nodes of a sandbox every second; on loopback, in a directory of its own.
 final class PrometheusServer: Sendable {

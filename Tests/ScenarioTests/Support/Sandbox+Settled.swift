@@ -1,7 +1,8 @@
-import Bastion
 import ClusterModel
 import FoundationEssentials
 import Glibc
+
+@testable import LocalSandbox
 
 /// What the scenarios ask of a sandbox beyond its own verbs.
 extension Sandbox {

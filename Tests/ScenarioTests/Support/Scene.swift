@@ -1,8 +1,9 @@
-import Bastion
 import ClusterModel
 import FoundationEssentials
 import Glibc
 import PostgresControl
+
+@testable import LocalSandbox
 
 /// One event on a healthy cluster, with a client that writes and a watch over who is writable.
 struct Scene: Sendable {

@@ -1,5 +1,6 @@
-import Bastion
 import Glibc
+
+@testable import LocalSandbox
 
 /// What the primary's daemon has left for its own work while clients crowd its ports, sampled some ten times a second.
 final class Siege: CustomStringConvertible {

@@ -1,6 +1,7 @@
-import Bastion
 import Glibc
 import Testing
+
+@testable import LocalSandbox
 
 /// The cluster of a suite: made when the suite begins, stopped when it ends, and made anew after a scenario that broke it.
 actor SuiteCluster {

@@ -1,8 +1,9 @@
-import Bastion
 import CLibPQ
 import Glibc
 import Synchronization
 import Waiting
+
+@testable import LocalSandbox
 
 /// Watches during a whole event whether two servers are writable at once (PR1): one session per server over its own unix socket,
 /// which asks all the time.

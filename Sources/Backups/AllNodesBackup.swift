@@ -1,0 +1,78 @@
+import ClusterModel
+import Host
+import Operations
+
+/// `backup create --all-nodes`: each member stores its own backup, with its own configuration file and in its own locations.
+package struct AllNodesBackup: Sendable {
+    private let connection: BackupConnection
+    private let input: BackupInput
+    private var options: [String] = []
+
+    package init(input: BackupInput, connection: BackupConnection) throws(BastionError) {
+        (self.input, self.connection) = (input, connection)
+        for field in try JSONText.value(of: input).members ?? [] where field.value != .bool(false) {
+            let name = field.name.replacing("_", with: "-")
+            let values = field.value.elements ?? [field.value]
+            // These decide whether and when the command runs, here.
+            guard !["all-nodes", "if-leader", "once-per", "splay"].contains(name), !values.isEmpty else { continue }
+            guard BackupOnNodeOperation.forwardedOptions.contains(name) else {
+                throw BastionError(
+                    .usage, "--\(name) cannot be combined with --all-nodes",
+                    hint: "each node uses the backup section of its own configuration")
+            }
+            options += values.map { value in value.bool == true ? name : "\(name)=\(value.string ?? value.description)" }
+        }
+    }
+
+    /// One node at a time, since nodes may share a directory and its lock.
+    ///
+    /// - Throws: If no node stored a backup.
+    package func run() async throws(BastionError) -> BackupCreateOutput {
+        var output = BackupCreateOutput(series: input.series ?? "default", mode: input.stale == true ? "stale" : "linearizable")
+        let began = ContinuousClock.now
+        var failures: [BastionError] = []
+        for node in try await connection.invoke("peer.list")["peers"]?.elements?.compactMap({ $0["name"]?.string }) ?? [] {
+            connection.note("backing up on \(node)")
+            var row = BackupCreateOutput.Node(node: node)
+            do throws(BastionError) {
+                let answer = try await connection.invoke(
+                    BackupOnNodeOperation.definition.name, input: ["node": .string(node), "options": .array(options.map { .string($0) })],
+                    timeout: BackupOnNodeOperation.timeout + .seconds(10))
+                let stored = try JSONText.decode(BackupCreateOutput.self, from: answer)
+                (row.id, row.path, row.copies) = (stored.id, stored.path, stored.copies)
+                output.warnings += stored.warnings.map { "\(node): \($0)" }
+            } catch {
+                // An older daemon does not know the request.
+                let isOlder = [.invalidData, .notFound].contains(error.code)
+                let reason = error.oneLine + (isOlder ? " (--all-nodes needs this version on every node)" : "")
+                row.error = reason
+                output.warnings.append("\(node): \(reason)")
+                failures.append(error)
+            }
+            output.nodes.append(row)
+        }
+        guard failures.count(where: { $0.code != .incomplete }) < output.nodes.count else {
+            throw BastionError(
+                failures.first?.code ?? .unavailable, "no node stored a backup", detail: output.warnings.joined(separator: "\n"))
+        }
+        output.verified = failures.isEmpty
+        output.durationSeconds = (ContinuousClock.now - began).inSeconds
+        return output
+    }
+
+    /// The daemon's side. The backup runs in a child process, so that a stalled backup disk cannot block the daemon.
+    ///
+    /// - Returns: `BackupCreateOutput` as JSON.
+    package static func storeOnThisNode(options: [String], configurationPath: String) async throws(BastionError) -> String {
+        guard options.allSatisfy({ BackupOnNodeOperation.forwardedOptions.contains(String($0.prefix { $0 != "=" })) }) else {
+            throw BastionError(.invalidRequest, "allowed options are \(BackupOnNodeOperation.forwardedOptions.joined(separator: ", "))")
+        }
+        let tool = ExternalTool(
+            program: HostProcess.ownProgram, environment: ["PGBASTION_CONFIG": configurationPath], timeout: BackupOnNodeOperation.timeout)
+        let outcome = try await tool.run(["backup", "create", "--output=json", "--no-input", "--splay=0s"] + options.map { "--" + $0 })
+        guard !outcome.output.isEmpty else {
+            throw BastionError(.failed, "backup create failed", detail: outcome.errorLines.joined(separator: " "))
+        }
+        return try OperationEnvelope(parsing: outcome.output).get().description
+    }
+}

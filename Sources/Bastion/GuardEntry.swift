@@ -1,0 +1,12 @@
+import ClusterModel
+import Guard
+import LocalNode
+
+/// Runs the guard of the command line.
+package enum GuardEntry {
+    package static func run(_ arguments: [String]) throws(BastionError) -> Never {
+        let arguments = try GuardArguments(commandLine: arguments)
+        CrashReports(arguments.stateDirectory).begin("guard")
+        GuardProcess.run(arguments: arguments)
+    }
+}

@@ -1,0 +1,38 @@
+import Glibc
+
+/// The size of a file system, and what an unprivileged user may still write to it.
+package struct DiskSpace: Sendable {
+    package let freeBytes: UInt64
+    package let totalBytes: UInt64
+
+    package init?(at path: String) {
+        var status = statvfs()
+        guard statvfs(path, &status) == 0 else { return nil }
+        freeBytes = UInt64(status.f_bavail) * UInt64(status.f_frsize)
+        totalBytes = UInt64(status.f_blocks) * UInt64(status.f_frsize)
+    }
+
+    package static func freeBytes(at path: String) -> UInt64? { DiskSpace(at: path)?.freeBytes }
+
+    /// Of several directories together, each disk counted once; nil if one cannot be asked.
+    package static func freeBytes(on paths: [String]) -> UInt64? {
+        var disks: [UInt64: UInt64] = [:]
+        for path in paths {
+            guard let status = FileStatus(of: path), let free = freeBytes(at: path) else { return nil }
+            disks[status.device] = free
+        }
+        return disks.values.reduce(0, +)
+    }
+
+    /// What a directory and everything in it takes on the disk; links are not followed.
+    package static func usedBytes(_ path: String) -> UInt64 {
+        var sum: UInt64 = 0
+        var pending = [path]
+        while let next = pending.popLast() {
+            guard let status = FileStatus(ofEntry: next) else { continue }
+            sum += UInt64(status.allocatedBytes)
+            if status.kind == .directory { pending += Files.names(in: next).map { next + "/" + $0 } }
+        }
+        return sum
+    }
+}

@@ -1,0 +1,147 @@
+import ClusterModel
+import ConfigFiles
+import Digests
+import FailoverCore
+import LocalNode
+import NodeCore
+import PostgresControl
+import RaftIO
+import Secrecy
+import Synchronization
+
+/// Puts rotated secrets to use on this node, and keeps a former API token valid between members until all have the new one.
+final class SecretKeeper: Sendable {
+    private struct Wanted: Sendable, Equatable {
+        var secrets: ClusterSecrets?
+    }
+
+    private let live: LiveSettings
+    private let driver: NodeDriver
+    private let transport: PeerTransport
+    private let server: ServerAccessControl?
+    private let log: @Sendable (NodeEvent) -> Void
+    private let reconciler: Reconciler = Reconciler(idleInterval: .seconds(30))
+    /// nil until the state is current.
+    private let wanted: Mutex<Wanted?> = Mutex(nil)
+    private let adopted: Mutex<ClusterSecrets?> = Mutex(nil)
+    /// A reload gives the transport keys of its own, which may lack a secret that arrived at the same moment.
+    private let needsKeys: Atomic<Bool> = Atomic(false)
+
+    package init(
+        live: LiveSettings, driver: NodeDriver, transport: PeerTransport, server: ServerAccessControl?,
+        log: @escaping @Sendable (NodeEvent) -> Void
+    ) {
+        self.live = live
+        self.driver = driver
+        self.transport = transport
+        self.server = server
+        self.log = log
+    }
+
+    /// For the Raft leader, when a rotation begins.
+    static func generate(clusterName: String) throws(BastionError) -> SecretsOffer {
+        func random(bytes: Int) -> Secret { Secret(Hexadecimal.text(SecretBytes.random(count: bytes))) }
+        let authority: CertificateAuthority = try NodeCertificates.makeAuthority(
+            clusterName: clusterName, now: wallClockMilliseconds() / 1000)
+        return SecretsOffer(
+            memberSecret: random(bytes: 32), passwords: ClusterSecrets.Passwords(replication: random(bytes: 16), rewind: random(bytes: 16)),
+            authority: ClusterAuthority(certificate: authority.certificate, key: authority.key))
+    }
+
+    func start() {
+        live.onApplied { [weak self] _ in
+            self?.needsKeys.store(true, ordering: .relaxed)
+            self?.reconciler.request()
+        }
+        reconciler.start { () async throws(BastionError) in
+            try await self.keep()
+        } onFailure: { [log] error in
+            log(NodeEvent(.error, "secrets.not_applied", error.message, ["detail": error.detail ?? ""]))
+        }
+    }
+
+    func stop() { reconciler.stop() }
+
+    func apply(_ update: AccessUpdate) {
+        let next: Wanted = Wanted(secrets: update.secrets)
+        if update.isCurrent, wanted.withLock({ exchange(&$0, with: next) }) != next { reconciler.request() }
+    }
+
+    func answer(_ question: RotationQuestion) async throws(BastionError) -> RotationStatus {
+        switch question {
+        case .status: break
+        case .adopt(let generation, let isFinished):
+            try await reconciler.wait(for: "applying the new secrets") {
+                adopted.withLock { $0?.generation == generation && ($0?.isFinished == true || !isFinished) }
+            }
+        case .terminateServiceSessions:
+            try await server?.terminateServiceSessions(sparingSlots: await driver.look { $0.state.dataNodes.map(\.name.slotName) })
+        }
+        let state: ClusterState = await driver.look { $0.state }
+        let configuration: NodeConfiguration = live.configuration
+        var status: RotationStatus = RotationStatus()
+        status.generation = state.secrets?.generation ?? 0
+        status.canResume = state.canResumeRotation
+        status.configuredDigests = MemberSecrets.load(for: configuration).configured(in: configuration).map(MemberSecrets.digest)
+        status.usesCertificates = configuration.raft.tls != nil
+        return status
+    }
+
+    private func keep() async throws(BastionError) {
+        guard let wanted = wanted.withLock({ $0 }) else { return }
+        let configuration: NodeConfiguration = live.configuration
+        let stored: MemberSecrets = MemberSecrets.load(for: configuration)
+        var next: MemberSecrets = stored
+        next.update(from: configuration, state: wanted.secrets)
+        try store(next, replacing: stored)
+        if wanted.secrets != adopted.withLock({ $0 }) {
+            if let passwords = wanted.secrets?.passwords {
+                try await server?.adopt(
+                    rotated: PostgresSecrets(replicationPassword: passwords.replication.revealed, rewindPassword: passwords.rewind.revealed)
+                )
+            }
+            adopted.withLock { $0 = wanted.secrets }
+        }
+        // Rotated secrets without a rotation in the state are from a restore, or from a cluster that this node has left.
+        let hasLeftovers: Bool = next.tokens.count > 1 || (wanted.secrets == nil && !next.rotated.isEmpty)
+        guard hasLeftovers, let own = configuration.ownClusterSecret, next.tokens.contains(own), await allMembersAccept(own) else { return }
+        var reduced: MemberSecrets = wanted.secrets == nil ? MemberSecrets() : next
+        reduced.tokens = [own]
+        try store(reduced, replacing: next)
+        log(NodeEvent(.info, "secrets.former_dropped", "every member has this node's cluster secret: former ones are no longer accepted"))
+    }
+
+    /// Safety: the file comes first. A node that used a secret which it lacks after a restart would be cut off.
+    private func store(_ secrets: MemberSecrets, replacing old: MemberSecrets) throws(BastionError) {
+        let configuration: NodeConfiguration = live.configuration
+        if secrets != old { try secrets.save(for: configuration) }
+        let wasReloaded: Bool = needsKeys.exchange(false, ordering: .relaxed)
+        guard configuration.raft.tls == nil, wasReloaded || secrets.accepted(with: configuration) != old.accepted(with: configuration)
+        else {
+            return
+        }
+        try transport.protect(with: configuration.memberKeys)
+    }
+
+    private func allMembersAccept(_ secret: Secret) async -> Bool {
+        let state: ClusterState = await driver.look { $0.state }
+        let configuration: NodeConfiguration = live.configuration
+        let others: [NodeRecord] = state.sortedNodes.filter { $0.name != configuration.node.name }
+        // A member that still takes connections without proof would answer to any secret.
+        guard state.canReplicateSecrets, state.barrier == nil, configuration.raft.tls == nil else { return false }
+        do throws(BastionError) {
+            let prober: PeerTransport = try BootstrapCheck(configuration: configuration).makeTransport()
+            var accepts: Bool = true
+            do throws(BastionError) {
+                try prober.protect(with: MemberKeys(secret: Array(secret.revealed.utf8)))
+                for other in others { _ = try await prober.probe(host: other.host, port: other.raftPort, timeout: .seconds(2)) }
+            } catch {
+                accepts = false
+            }
+            await prober.stop()
+            return accepts
+        } catch {
+            return false
+        }
+    }
+}

@@ -1,0 +1,360 @@
+import ClusterModel
+import Digests
+import Glibc
+import LocalNode
+import Operations
+import Runbooks
+
+/// The outside of a real run: daemons over their API, this machine, a person, and the journal's file.
+final class LiveWorld: RunWorld {
+    package struct Means: Sendable {
+        /// A way to the daemons of a context; nil: those the command addresses.
+        var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
+        var local: LocalExecutor
+        var console: RunConsole
+        /// Reads what this machine itself is, for offline runbooks; nil: not wanted.
+        var localState: LocalStateReader?
+        /// What stands for a person in a sandbox.
+        var hands: (any ManualHands)?
+        /// nil unless the operator allowed `--ssh`.
+        package var ssh: SSHDestinations?
+    }
+
+    let means: Means
+    private let folder: RunFolder
+    private let runID: String
+    private let uploader: JournalUploader
+    private var lockRequest: LockRequest?
+    private var fencing: UInt64?
+    private var heartbeat: Task<Void, Never>?
+    private var summary: RunSummary
+    /// The instructions of the manual step that the run is waiting for.
+    private var pendingInstructions: String?
+    private var cached: (at: ContinuousClock.Instant, context: String, document: JSONValue)?
+    /// What ran, for cases of test files.
+    private(set) var executions: [RunExecution] = []
+    /// What steps printed, by step and loop item.
+    package private(set) var printed: [String: String] = [:]
+    private static let maxShownLines: Int = 60
+
+    package init(_ means: Means, folder: RunFolder, summary: RunSummary, journal: Journal = Journal()) {
+        uploader = JournalUploader(journal: journal, daemon: StateFetcher(connect: means.connect), note: means.console.note)
+        self.means = means
+        self.folder = folder
+        self.summary = summary
+        runID = summary.id
+    }
+
+    deinit { heartbeat?.cancel() }
+
+    var now: Int64 { wallClockMilliseconds() }
+    package var signals: [RunSignal] { means.console.signals.all }
+    var isInteractive: Bool { means.console.isInteractive }
+
+    package func write(_ line: String) async throws(RunHalt) {
+        do throws(BastionError) {
+            try folder.write(line)
+            try uploader.append(line: line)
+            if let fencing { try await uploader.upload(fencing: fencing) }
+        } catch {
+            throw .journal(error)
+        }
+    }
+
+    // MARK: State
+
+    func state(context: String?) async -> Result<JSONValue, BastionError> {
+        let key = context ?? ""
+        // A state document serves for at most 2 s; within one decision it is the same.
+        if let cached, cached.context == key, cached.at.duration(to: .now) < .milliseconds(500) { return .success(cached.document) }
+        var answer = await invoke("state.export", .object([]), context: context, timeout: .seconds(10))
+        if context == nil, let local = means.localState { answer = await local.completed(answer) }
+        if case .success(let document) = answer { cached = (.now, key, document) }
+        return answer
+    }
+
+    // MARK: Calls
+
+    func call(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
+        cached = nil
+        let result: Result<JSONValue, BastionError>
+        if let hands = means.hands, request.invocation.operation.hasPrefix("sandbox.") {
+            result = await hands.perform(request.invocation)
+        } else if MachineOperations.contains(request.invocation.operation) {
+            result = await onMachine(request)
+        } else if LocalExecutor.serves(request.invocation.operation) {
+            let invocation = SurvivorReports(directory: folder.path).adding(to: request.invocation)
+            let local = await means.local.result(of: invocation, node: means.hands?.localNode)
+            // The other local operations print advice for an operator who works without a runbook.
+            if case .success(let output) = local {
+                let hasAdvice = request.isMutating && !["backup.", "archive.", "postgres."].contains { invocation.operation.hasPrefix($0) }
+                let lines = output.text.split(separator: "\n").filter { !hasAdvice || $0.hasPrefix("data: ") }
+                if !lines.isEmpty { show(text: lines.joined(separator: "\n"), of: request) }
+                // The lock ended with the cluster that was replaced; the next change takes the new cluster's.
+                if invocation.operation == RecoveryOperations.restoreBootstrap.name { fencing = nil }
+            }
+            result = local.map(\.data)
+        } else if !request.isMutating {
+            result = await ReadOnlySteps(connect: means.connect, local: means.local).run(request)
+            if case .success(let data) = result { show(data: data, of: request) }
+        } else {
+            result = await remote(request)
+        }
+        if case .success(let output) = result {
+            executions.append(
+                RunExecution(
+                    step: request.step, item: request.item, operation: request.invocation.operation,
+                    isMutating: request.isMutating && !output.saysAlreadySo))
+        }
+        return result
+    }
+
+    private func onMachine(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
+        guard let ssh = means.ssh else { return .failure(BastionError(.usage, "\(request.invocation.operation) needs --ssh")) }
+        var document = JSONValue.object([])
+        if case .success(let known) = await state(context: request.context) { document = known }
+        defer { cached = nil }
+        let executor = MachineExecutor(
+            destinations: ssh, configurationPath: means.local.configurationPath(nil), directory: folder.path, state: document,
+            initialState: RunEvidence(folder: folder).stateBefore)
+        if executor.restartsThroughDaemon(request.invocation) {
+            let input = JSONValue.record([("node", .optional(request.invocation.text("node"))), ("daemon", .bool(true))])
+            let answer = await invoke("node.restart", input, context: request.context, timeout: request.timeout, key: request.key)
+            switch answer {
+            case .success(let output):
+                show(text: output["summary"]?.string ?? "", of: request)
+                return answer
+            case .failure(let error): guard error.code == .unavailable else { return answer }
+            }
+        }
+        do throws(BastionError) {
+            let output = try await executor.perform(request.invocation, timeout: request.timeout)
+            show(text: output["output"]?.string ?? "", of: request)
+            return .success(output)
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    private func show(data: JSONValue, of request: StepRequest) {
+        guard let operation = Catalogue.operation(named: request.invocation.operation) else { return }
+        do throws(BastionError) { show(text: try operation.result(of: data).text, of: request) } catch {
+            // A daemon of another version may answer in a form that this program cannot format.
+            show(text: data.plainText, of: request)
+        }
+    }
+
+    private func show(text: String, of request: StepRequest) {
+        printed[request.step + (request.item.map { "/\($0)" } ?? "")] = text
+        let lines = text.split(separator: "\n")
+        for line in lines.prefix(LiveWorld.maxShownLines) { means.console.note("  \(line)") }
+        if lines.count > LiveWorld.maxShownLines {
+            means.console.note("  (\(lines.count - LiveWorld.maxShownLines) more lines; --report markdown=FILE has all)")
+        }
+    }
+
+    private func remote(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
+        if fencing == nil, request.isMutating, request.context == nil, let lock = lockRequest, lock.isOffline { _ = await takeLock(lock) }
+        let invocation = means.hands?.completed(request.invocation) ?? request.invocation
+        return await invoke(
+            invocation.operation, invocation.arguments, context: request.context, timeout: request.timeout,
+            key: request.isMutating ? request.key : nil, overrides: request.overrides)
+    }
+
+    private func invoke(
+        _ operation: String, _ input: JSONValue, context: String?, timeout: Duration, key: String? = nil, overrides: [String] = []
+    ) async -> Result<JSONValue, BastionError> {
+        do throws(BastionError) {
+            let invoker = try means.connect(context)
+            let allowed = Catalogue.operation(named: operation)?.definition.overridableChecks ?? []
+            var call = DaemonCall(
+                operation: operation, input: input, requestID: .random("\(runID)-"), idempotencyKey: key.flatMap { RunKey.wire($0) },
+                waitLimit: key == nil ? nil : timeout, timeout: timeout + .seconds(10), overrides: overrides.filter { allowed.contains($0) }
+            )
+            call.runID = runID
+            // The lock is that of the run's own cluster.
+            call.fencing = context == nil ? fencing : nil
+            return .success(try await invoker.invoke(call).get())
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    package func outcome(of request: StepRequest) async -> KeyOutcome {
+        guard Catalogue.operation(named: request.invocation.operation) != nil, !LocalExecutor.serves(request.invocation.operation) else {
+            return .unknown
+        }
+        guard let key = RunKey.wire(request.key) else { return .unknown }
+        let asked = await invoke(
+            "run.outcome", .record([("key", .string(key.rawValue))]), context: request.context, timeout: .seconds(10))
+        guard case .success(let answer) = asked else { return .unknown }
+        guard answer["known"]?.bool == true else { return .neverHeard }
+        let message = answer["message"]?.string ?? ""
+        switch answer["state"]?.string {
+        case "running": return .running
+        case "succeeded":
+            var output = answer["operation"] ?? .object([])
+            if output.isNull { output = .object([]) }
+            output.setMember("already_so", .bool(false))
+            return .finished(.success(output))
+        case "incomplete": return .finished(.failure(BastionError(.incomplete, message)))
+        case "rejected": return .finished(.failure(BastionError(.preconditionFailed, message)))
+        default: return .finished(.failure(BastionError(.failed, message)))
+        }
+    }
+
+    func sleep(milliseconds: Int64) async {
+        cached = nil
+        let end = ContinuousClock.now + .milliseconds(milliseconds)
+        // A signal ends the wait at the next look.
+        while ContinuousClock.now < end, signals.isEmpty {
+            do { try await Task.sleep(for: min(.milliseconds(250), ContinuousClock.now.duration(to: end))) } catch { return }
+        }
+    }
+
+    // MARK: People
+
+    func canAnswer(_ question: RunQuestion) -> Bool { means.console.canAnswer(question) }
+    func ask(_ question: RunQuestion) async -> RunReply { await means.console.answer(question) }
+
+    func begin(_ work: ManualWork) async -> Result<Void, BastionError> {
+        cached = nil
+        if work.isDone { return .success(()) }
+        // Recorded before the instructions are shown: from then on the lock admits the operator's commands.
+        pendingInstructions = work.instructions
+        await record()
+        if let hands = means.hands { return await hands.perform(work) }
+        let item = work.item.map { " (\($0))" } ?? ""
+        means.console.note("\(work.step)\(item): \(work.instructions)")
+        guard let program = work.exec.first else { return .success(()) }
+        return await means.local.execute(program, Array(work.exec.dropFirst()))
+    }
+
+    // MARK: The lock
+
+    func acquireLock(_ lock: LockRequest) async -> BastionError? {
+        lockRequest = lock
+        let refusal = await takeLock(lock)
+        // Without a working cluster the journal's own lock excludes a second runner; the cluster's is taken as soon as it leads.
+        if let refusal, lock.isOffline, refusal.code != .locked { return nil }
+        return refusal
+    }
+
+    private func takeLock(_ lock: LockRequest) async -> BastionError? {
+        let input = JSONValue.record([
+            ("run_id", .string(lock.runID)), ("runbook", .string(lock.runbook)), ("holder", .string(summary.user)),
+            ("node", .optional(lock.node)),
+        ])
+        switch await invoke("run.lock", input, context: nil, timeout: .seconds(15), key: nil) {
+        case .failure(let error): return error
+        case .success(let answer):
+            fencing = answer["fencing"]?.integer.flatMap { UInt64(exactly: $0) }
+            beat()
+            // Replaces the status `held` of a resumed run, so that the lock excludes other changes again.
+            await record()
+            return nil
+        }
+    }
+
+    /// Every 10 s, for as long as the run lives.
+    private func beat() {
+        heartbeat?.cancel()
+        let (connect, run) = (means.connect, runID)
+        heartbeat = Task {
+            while !Task.isCancelled {
+                do {
+                    try await Task.sleep(for: .seconds(10))
+                    let input = JSONValue.record([("run_id", .string(run))])
+                    var call = DaemonCall(operation: "run.beat", input: input, requestID: .random("\(run)-beat-"), timeout: .seconds(5))
+                    call.runID = run
+                    _ = try await connect(nil).invoke(call)
+                } catch is CancellationError {
+                    return
+                } catch {
+                    // The lock becomes orphaned, and still excludes: nothing is to be done here.
+                    continue
+                }
+            }
+        }
+    }
+
+    func releaseLock() async {
+        heartbeat?.cancel()
+        guard fencing != nil else { return }
+        _ = await invoke("run.release", .record([("run_id", .string(runID))]), context: nil, timeout: .seconds(10))
+        fencing = nil
+    }
+
+    // MARK: Progress
+
+    package func report(_ event: RunEvent) async {
+        let console = means.console
+        switch event {
+        case .status(let status): summary.status = status.rawValue
+        case .judged(let entry, let phase):
+            if !entry.isPass { console.note("\(phase) \(entry.id) (\(entry.level)): \(VisibleText.line(entry.message))") }
+        case .started(let step, let title):
+            summary.step = step.path
+            console.note(
+                "\(step.phase == .step ? "" : "\(step.phase.rawValue) ")\(step.path)\(step.item.map { "[\($0)]" } ?? ""): \(title)")
+        case .ended(let step) where step.phase == .remote:
+            if step.outcome != "succeeded" { console.note("  \(step.outcome): \(VisibleText.line(step.message))") }
+        case .ended(let step):
+            pendingInstructions = nil
+            summary.steps.append("\(step.path)\(step.item.map { "/\($0)" } ?? "") \(step.outcome)")
+            if step.outcome != "succeeded" {
+                // What is passed over was never begun: it has no line of its own.
+                let start = summary.step == step.path ? "  " : "\(step.path): "
+                console.note("\(start)\(step.outcome)\(step.message.isEmpty ? "" : ": \(VisibleText.line(step.message))")")
+            }
+            await record()
+        case .note(let text): console.note(VisibleText.line(text))
+        case .waiting: break
+        case .finished(let result):
+            if result.status != .held { pendingInstructions = nil }
+            summary.status = result.status.rawValue
+            summary.exitStatus = result.exitStatus
+            summary.message = result.failure?.message ?? ""
+            if let failure = result.failure { summary.step = failure.step }
+            summary.endedAt = result.endedAt
+            await record()
+        }
+    }
+
+    /// The compact copy in the replicated state; a failure never changes what the run does.
+    private func record() async {
+        var copy = summary
+        if let pendingInstructions {
+            copy.status = RunStatus.held.rawValue
+            copy.message = String(pendingInstructions.prefix(2000))
+        }
+        copy.steps = Array(copy.steps.suffix(200))
+        do throws(BastionError) {
+            let text = String(decoding: try JSONText.encode(copy), as: UTF8.self)
+            _ = await invoke("run.record", .record([("summary", .string(text))]), context: nil, timeout: .seconds(5))
+        } catch {}
+    }
+}
+
+/// What stands for a person in a throw-away cluster.
+protocol ManualHands: Sendable {
+    /// The node that stands for "this machine".
+    var localNode: String { get }
+    func perform(_ work: ManualWork) async -> Result<Void, BastionError>
+    func perform(_ call: OperationInvocation) async -> Result<JSONValue, BastionError>
+    /// Arguments as this cluster needs them.
+    func completed(_ call: OperationInvocation) -> OperationInvocation
+}
+
+/// Keys as daemons take them.
+enum RunKey {
+    /// `run-id/step/item` with points for the slashes, which no id contains; a long one is shortened by its hash.
+    static func wire(_ key: String) -> RequestID? {
+        let plain = String(key.map { $0 == "/" ? "." : $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) ? $0 : "_" })
+        if plain.utf8.count <= 128, plain == key.replacing("/", with: ".") { return RequestID(plain) }
+        return RequestID("\(plain.prefix(60))-\(SHA256.hex(key).prefix(40))")
+    }
+}
+
+/// A call of a daemon; runbooks have calls of their own.
+typealias DaemonCall = Operations.OperationCall

@@ -1,0 +1,322 @@
+import ClusterModel
+import ConfigFiles
+import Glibc
+import Host
+import LocalNode
+import Operations
+import Runbooks
+
+/// Runs runbooks on a real cluster: journal, lock, resuming.
+package struct RunbookRunner: Sendable {
+    package var configurationPath: String
+    package var environment: [String: String]
+    package var console: RunConsole
+    /// A way to the daemons of a context; nil: those the command addresses.
+    package var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
+    package var library: [String: LoadedRunbook]
+    /// Set by `--ssh`: manual steps run their remote operations.
+    package var ssh: SSHDestinations?
+    var hands: (any ManualHands)?
+    /// Of the node on which offline operations are carried out, when it is not this machine's own.
+    var siteConfiguration: String?
+    var root: String
+
+    package init(
+        configurationPath: String, environment: [String: String], console: RunConsole, library: [String: LoadedRunbook],
+        connect: @escaping @Sendable (String?) throws(BastionError) -> any OperationInvoker
+    ) {
+        self.configurationPath = configurationPath
+        self.environment = environment
+        self.console = console
+        self.library = library
+        self.connect = connect
+        root = RunFolder.root(stateDirectory: RunbookRunner.stateDirectory(configurationPath), environment: environment)
+    }
+
+    private static func stateDirectory(_ path: String) -> String {
+        do throws(ConfigurationErrors) {
+            return try ConfigurationFile.load(path: path, tokenFiles: .skip).configuration.node.stateDirectory
+        } catch {
+            return "/var/lib/pgbastion"
+        }
+    }
+
+    /// What is asked for beside the runbook and its parameters.
+    package struct Options: Sendable {
+        package var overrides: [String] = []
+        package var allowsExec = false
+        package var stepwise = false
+        package var from: String?
+        package var only: String?
+        /// Saved by `runbook plan --out`.
+        package var plan: JSONValue?
+        package init() {}
+    }
+
+    package struct Finished: Sendable {
+        package var result: RunResult
+        package var report: RunReport
+        /// The last state that could be read.
+        package var final: JSONValue
+        package var executions: [RunExecution]
+    }
+
+    // MARK: Starting
+
+    /// - Parameter state: A recorded state; nil: the live cluster, which also answers read-only steps.
+    package func plan(
+        _ runbook: LoadedRunbook, given: [String: JSONValue], state recorded: JSONValue?, withTimes: Bool
+    ) async throws(BastionError) -> RunPlan {
+        let state: JSONValue
+        var liveRead: RunPlan.LiveRead?
+        if let recorded {
+            state = recorded
+        } else {
+            state = try await liveState(runbook)
+            let steps = ReadOnlySteps(connect: connect, local: localExecutor(configurationPath))
+            liveRead = { await steps.run($0) }
+        }
+        let order = try order(runbook, runID: "plan", given: given, state: state)
+        return try await RunPlan.make(order, state: state, withTimes: withTimes, liveRead: liveRead)
+    }
+
+    /// The live state document.
+    private func liveState(_ runbook: LoadedRunbook) async throws(BastionError) -> JSONValue {
+        let reader = StateFetcher(connect: connect, local: localReader(for: runbook))
+        return try await reader.state()
+    }
+
+    /// nil: the runbook needs a working cluster, and sees nothing of this machine.
+    private func localReader(for runbook: LoadedRunbook) -> LocalStateReader? {
+        guard runbook.runbook.metadata.scope == .offline else { return nil }
+        let site = siteConfiguration ?? configurationPath
+        return LocalStateReader(
+            configurationPath: site, fallbackName: hands?.localNode ?? RunbookRunner.hostName(), archives: localExecutor(site))
+    }
+
+    package func start(_ runbook: LoadedRunbook, given: [String: JSONValue], _ options: Options) async throws(BastionError) -> Finished {
+        let given = try await completed(given, runbook.runbook)
+        let state = try await liveState(runbook)
+        var order = try order(runbook, runID: newRunID(runbook.name), given: given, state: state)
+        if let plan = options.plan {
+            let differences = RunPlan.differences(plan: plan, runbook: runbook, state: state, params: order.params, usesSSH: order.usesSSH)
+            guard differences.isEmpty else {
+                throw BastionError(
+                    .preconditionFailed, "the plan no longer fits", detail: differences.map(\.text).joined(separator: "\n"),
+                    hint: "make a new one with `pgbastion runbook plan`")
+            }
+        }
+        order.overrides = options.overrides
+        order.allowsExec = options.allowsExec
+        order.stepwise = options.stepwise
+        order.from = options.from
+        order.only = options.only
+        for step in [options.from, options.only].compactMap({ $0 }) where runbook.runbook.step(step) == nil {
+            throw BastionError(
+                .usage, "runbook \"\(runbook.name)\" has no step \"\(step)\"",
+                hint: NameSuggestion.hint(for: step, among: runbook.runbook.allSteps.map(\.id.value)))
+        }
+        if console.isInteractive, !console.assumesYes, !console.answersItself, runbook.runbook.metadata.risk.value != .reads {
+            // What the first question is about; the last line would say that nothing was changed.
+            let plan = try await RunPlan.make(order, state: state).text.split(separator: "\n").dropLast()
+            console.note(plan.joined(separator: "\n"))
+        }
+        let folder = try RunFolder(root: root, run: order.runID)
+        try RunEvidence(folder: folder).saveStart(order: order, state: state, reviewedPlan: options.plan)
+        return try await carryOut(order, in: folder)
+    }
+
+    private func order(
+        _ runbook: LoadedRunbook, runID: String, given: [String: JSONValue], state: JSONValue
+    ) throws(BastionError) -> RunOrder {
+        let params = try ParameterValues.resolve(runbook.runbook, given: given, state: state)
+        var order = RunOrder(runID: runID, main: runbook, library: library, params: params, user: user, host: RunbookRunner.hostName())
+        order.usesSSH = ssh != nil
+        return order
+    }
+
+    /// Asks for required parameters that were not given.
+    private func completed(_ given: [String: JSONValue], _ runbook: Runbook) async throws(BastionError) -> [String: JSONValue] {
+        var all = given
+        guard console.isInteractive else { return all }
+        for parameter in ParameterValues.missing(runbook, given: given) {
+            let line = await console.readLine("\(parameter.prompt ?? parameter.name.value): ") ?? ""
+            if let signal = console.signals.all.first {
+                throw BastionError(signal == .interrupt ? .interrupted : .terminated, "stopped by a signal; nothing was changed")
+            }
+            if !line.isEmpty { all[parameter.name.value] = .string(line) }
+        }
+        return all
+    }
+
+    // MARK: Going on
+
+    package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
+        let found = try await locator.find(runID: runID)
+        var order = try RunContinuation(journal: found.journal)
+            .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
+        order.allowsExec = allowsExec
+        order.usesSSH = ssh != nil
+        if let text = found.clusterText {
+            try await confirmTakeover(of: order)
+            try found.folder.replaceJournal(text: text)
+            try RunEvidence(folder: found.folder).saveRunbooks(of: order)
+        }
+        if case .resume = mode, order.beganWithSSH, !order.usesSSH {
+            console.note("note: without --ssh the remaining remote steps are manual")
+        }
+        return try await carryOut(order, in: found.folder)
+    }
+
+    private func confirmTakeover(of order: RunOrder) async throws(BastionError) {
+        let takeover: RunTakeover = RunTakeover(order: order)
+        let heading: String = VisibleText.line("taking over the run of \(order.memory.user): \(order.main.name)")
+        let summary: String = ([heading] + takeover.inputs).joined(separator: "\n  ")
+        let privileges: [String] = takeover.privileges
+        guard !privileges.isEmpty, !console.assumesYes else { return console.note(summary) }
+        let warning: String = VisibleText.line(
+            "Any operator could have written these values, and the run uses \(privileges.joined(separator: ", ")).")
+        guard await console.answer(.confirm(step: "takeover", message: "\(summary)\n\(warning) Continue?", type: nil)) == .yes else {
+            throw BastionError(
+                .notConfirmed, "the takeover was not confirmed; nothing was changed",
+                detail: console.isInteractive ? nil : "\(summary)\n\(warning)", hint: "check the values, then pass --yes")
+        }
+    }
+
+    package func export(_ runID: String, to path: String) async throws(BastionError) -> OperationResult {
+        let found = try await locator.find(runID: runID)
+        return try await RunEvidence(folder: found.folder).export(journal: found.journal, clusterText: found.clusterText, to: path)
+    }
+
+    private var locator: RunLocator { RunLocator(root: root, daemon: StateFetcher(connect: connect)) }
+
+    // MARK: One run
+
+    private func carryOut(_ order: RunOrder, in folder: RunFolder) async throws(BastionError) -> Finished {
+        var summary = RunSummary(
+            id: order.runID, runbook: order.main.name, sha256: order.main.sha256, status: RunStatus.planned.rawValue,
+            user: "\(order.user)@\(order.host)", startedAt: order.memory.startedAt > 0 ? order.memory.startedAt : wallClockMilliseconds())
+        summary.params = Redactor().redact(settings: order.params.mapValues(\.plainText))
+        summary.steps = order.memory.stepSummaries
+        let means = LiveWorld.Means(
+            connect: connect, local: localExecutor(siteConfiguration ?? configurationPath), console: console,
+            localState: localReader(for: order.main), hands: hands, ssh: ssh)
+        let world = LiveWorld(means, folder: folder, summary: summary, journal: order.journal)
+        let resume = "pgbastion runbook resume \(order.runID)\(ssh?.options ?? "")"
+        console.note("run \(order.runID); its journal is in \(folder.path)")
+        let engine = RunEngine(order: order, world: world)
+        let result: RunResult
+        do throws(RunHalt) { result = try await engine.run() } catch {
+            if case .journal(let failure) = error { throw failure }
+            throw BastionError(.interrupted, "the run stopped", hint: "continue with `\(resume)`")
+        }
+        if [.held, .interrupted].contains(result.status) {
+            console.note("continue with `\(resume)`, or end the run with `rollback` or `abort`")
+        } else if RunContinuation(journal: engine.journal).isRetryable {
+            console.note("after fixing the cause, retry with `\(resume) --retry-step`")
+        }
+        var final: JSONValue?
+        if case .success(let state) = await world.state(context: nil) { final = state }
+        var report = RunReport(runbook: order.main, result: result, params: order.params, overrides: order.overrides)
+        report.printed = world.printed
+        do throws(BastionError) { try RunEvidence(folder: folder).saveEnd(report: report, state: final) } catch {
+            console.note("Warning: the run's report was not saved: \(error.message)")
+        }
+        return Finished(result: result, report: report, final: final ?? .object([]), executions: world.executions)
+    }
+
+    func localExecutor(_ configuration: String) -> LocalExecutor {
+        let connect = connect
+        return LocalExecutor(
+            configurationPath: { (_: String?) in configuration },
+            connect: { () throws(BastionError) -> any OperationInvoker in try connect(nil) }, note: console.note)
+    }
+
+    // MARK: Looking
+
+    /// Runs whose journals are on this machine, newest first, and those the cluster knows of.
+    package func history() async throws(BastionError) -> [RunSummary] {
+        var known: [String: RunSummary] = [:]
+        do throws(BastionError) {
+            let answer = try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))
+            let runs = answer["runs"] ?? .array([])
+            for summary in try JSONText.decode([RunSummary].self, from: runs) { known[summary.id] = summary }
+        } catch {
+            console.note("the cluster cannot be queried: \(error.message)")
+        }
+        for run in RunFolder.runs(root) where known[run] == nil {
+            let journal: Journal
+            do throws(BastionError) { journal = try RunFolder.journal(root, run) } catch { continue }
+            let memory = RunMemory(journal)
+            var summary = RunSummary(
+                id: run, runbook: memory.runbook, sha256: memory.sha256, status: journal.status?.rawValue ?? RunStatus.interrupted.rawValue,
+                user: memory.user, startedAt: memory.startedAt)
+            summary.steps = memory.stepSummaries
+            summary.exitStatus = journal.lines.last?["exit"]?.integer.flatMap { Int32(exactly: $0) }
+            summary.message = journal.lines.last?["message"]?.string ?? ""
+            known[run] = summary
+        }
+        return known.values.sorted { ($1.startedAt, $1.id) < ($0.startedAt, $0.id) }
+    }
+
+    /// The run that holds a lock; nil if none does or the cluster is unreachable, which `history` reports.
+    package func lockHolder() async -> String? {
+        do throws(BastionError) {
+            return try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))["locks"]?.elements?.last?["run_id"]?
+                .string
+        } catch {
+            return nil
+        }
+    }
+
+    /// - Parameter confirmed: The id that was typed: needed while the run lives.
+    package func unlock(_ runID: String, confirmed: String?) async throws(BastionError) -> JSONValue {
+        let fetcher = StateFetcher(connect: connect, local: nil)
+        let locks = try await fetcher.ask("run.list", .object([]))["locks"]?.elements ?? []
+        guard let lock = locks.first(where: { $0["run_id"]?.string == runID }) else {
+            throw BastionError(
+                .notFound, "run \"\(runID)\" has no lock", hint: locks.isEmpty ? "there is no lock" : "see `pgbastion runbook status`")
+        }
+        if lock["live"]?.bool == true, confirmed != runID {
+            throw BastionError(
+                .preconditionFailed, "run \"\(runID)\" is still running",
+                detail: "Its last heartbeat was \(Int(lock["heartbeat_age_seconds"]?.decimal ?? 0)) s ago.",
+                hint: "stop it first, or pass --confirm \(runID)")
+        }
+        return try await fetcher.ask("run.release", .record([("run_id", .string(runID))]))
+    }
+
+    // MARK: Names
+
+    private var user: String {
+        environment["SUDO_USER"] ?? UserAccount.current?.name ?? "\(geteuid())"
+    }
+
+    static func hostName() -> String {
+        var host = [CChar](repeating: 0, count: 256)
+        gethostname(&host, host.count - 1)
+        return String(decoding: host.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+
+    private func newRunID(_ name: String) -> String {
+        let time = Timestamp.text(milliseconds: wallClockMilliseconds()).filter { $0 != "-" && $0 != ":" }
+        return "\(time)-\(name.prefix(40))-\(String(UInt32.random(in: 0x1000...0xFFFF), radix: 16))"
+    }
+}
+
+/// One question to a daemon.
+package struct StateFetcher: Sendable {
+    var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
+    var local: LocalStateReader?
+
+    func ask(_ operation: String, _ input: JSONValue) async throws(BastionError) -> JSONValue {
+        let call = DaemonCall(operation: operation, input: input, requestID: .random("runbook-"), timeout: .seconds(10))
+        return try await connect(nil).invoke(call).get()
+    }
+
+    func state() async throws(BastionError) -> JSONValue {
+        let answer: Result<JSONValue, BastionError>
+        do throws(BastionError) { answer = .success(try await ask("state.export", .object([]))) } catch { answer = .failure(error) }
+        return try await (local?.completed(answer) ?? answer).get()
+    }
+}
