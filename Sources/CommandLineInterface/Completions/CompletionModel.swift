@@ -39,7 +39,7 @@ struct CompletionModel: Sendable {
     var words: [Word] = []
 
     init(_ tree: CommandTree) {
-        for entry in tree.visibleEntries {
+        for entry in tree.listedEntries {
             for path in [entry.words] + entry.aliases where !commands.contains(where: { $0.path == Self.joined(path) }) {
                 commands.append(
                     Command(

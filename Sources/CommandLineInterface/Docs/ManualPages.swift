@@ -9,7 +9,7 @@ struct ManualPages: Sendable {
 
     /// Sorted by path.
     var files: [DocumentFile] {
-        let commands = tree.visibleEntries.map { entry in
+        let commands = tree.listedEntries.map { entry in
             let text = CommandText(entry: entry)
             return DocumentFile(text.pageName + ".8", Self.page(text))
         }
@@ -32,7 +32,7 @@ struct ManualPages: Sendable {
                     + "operator does. Any node accepts any command. Options go after the command words."),
         ]
         for section in CommandSection.allCases {
-            let entries = tree.visibleEntries.filter { CommandSection.of($0) == section }
+            let entries = tree.listedEntries.filter { CommandSection.of($0) == section }
             guard !entries.isEmpty else { continue }
             parts.append(RoffText.section(section.rawValue.uppercased()))
             parts += entries.map { RoffText.item(CommandText(entry: $0).name, $0.summary) }

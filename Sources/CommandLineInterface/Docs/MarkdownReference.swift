@@ -21,7 +21,7 @@ struct MarkdownReference: Sendable {
     }
 
     private func entries(_ section: CommandSection) -> [CommandEntry] {
-        tree.visibleEntries.filter { CommandSection.of($0) == section }
+        tree.listedEntries.filter { CommandSection.of($0) == section }
     }
 
     private static func fileName(_ section: CommandSection) -> String {
@@ -77,7 +77,7 @@ struct MarkdownReference: Sendable {
     /// The options that many commands have, each once.
     private var options: String {
         var seen: [ParameterDefinition] = []
-        for option in tree.visibleEntries.flatMap(\.commonArguments) where !seen.contains(option) { seen.append(option) }
+        for option in tree.listedEntries.flatMap(\.commonArguments) where !seen.contains(option) { seen.append(option) }
         return [
             Self.note, "# Common options",
             "Options go after the command words. Which of them a command takes is in its `--help`.",

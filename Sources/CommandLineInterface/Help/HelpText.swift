@@ -29,9 +29,9 @@ enum HelpText {
     /// Every command, by group.
     static func allCommands(_ tree: CommandTree) -> String {
         var parts = heading
-        let width = tree.visibleEntries.map { $0.words.joined(separator: " ").count }.max() ?? 0
+        let width = tree.listedEntries.map { $0.words.joined(separator: " ").count }.max() ?? 0
         for section in CommandSection.allCases {
-            let entries = tree.visibleEntries.filter { CommandSection.of($0) == section }
+            let entries = tree.listedEntries.filter { CommandSection.of($0) == section }
             guard !entries.isEmpty else { continue }
             parts.append("\(section.rawValue.uppercased()):\n" + indented(entries.map { line($0, width: width) }))
         }

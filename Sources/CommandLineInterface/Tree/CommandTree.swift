@@ -27,6 +27,7 @@ struct CommandTree: Sendable {
     }
 
     var visibleEntries: [CommandEntry] { entries.filter { !$0.isHidden } }
+    var listedEntries: [CommandEntry] { visibleEntries.filter { !UnlistedCommands.names.contains($0.definition.name) } }
 
     /// - Parameter environment: Stands behind the options.
     func resolve(_ arguments: [String], environment: [String: String] = [:]) -> Resolution {
@@ -61,7 +62,9 @@ struct CommandTree: Sendable {
     func isGroup(_ word: String) -> Bool { entries.contains { $0.words.count > 1 && $0.words.first == word } }
 
     func members(of group: String) -> [CommandEntry] {
-        visibleEntries.filter { $0.words.count > 1 && $0.words.first == group }
+        let all: [CommandEntry] = visibleEntries.filter { $0.words.count > 1 && $0.words.first == group }
+        let listed: [CommandEntry] = all.filter { !UnlistedCommands.names.contains($0.definition.name) }
+        return listed.isEmpty ? all : listed
     }
 
     private var longestWords: Int { entries.map(\.words.count).max() ?? 1 }
