@@ -65,7 +65,7 @@ class Quiet(Chaos):
         return pause
 
     def others(self, primary):
-        return [writer for writer in self.load.writers if writer.number != primary.number]
+        return [writer for machine, writer in zip(self.machines, self.load.writers) if machine is not primary]
 
 
 def measure(rounds, program):

@@ -15,8 +15,8 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Tests", "Upgrade"))
-from upgrade import Cluster, become, wait
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Tests"))
+from sandbox_cluster import Cluster, become, wait
 
 ROLES = {"daemon": b"serve", "guard": b"guard", "proxy": b"proxy"}
 

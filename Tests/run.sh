@@ -1,34 +1,11 @@
 #!/usr/bin/env bash
-# Runs one group of tests: Tests/run.sh TITLE COMMAND... Several between `Tests/run.sh --begin` and `Tests/run.sh --end` give a table.
+# Runs Swift tests: Tests/run.sh COMMAND...
 # What failed is repeated at the end, where somebody looks first; lines that only say that a test began are left out.
 #
 # A missed deadline is a failure: a cluster that never recovers looks the same. Only where the machine itself was measurably starved
 # while that test ran (Tests/starved.py), and nothing else went wrong, the test runs once more, alone. The first verdict stays.
 set -uo pipefail
-times=.build/test-times
-case $1 in
---begin)
-	mkdir -p .build
-	date +%s >"$times"
-	exit
-	;;
---end)
-	# Groups run side by side: each has its own seconds, and the last line is the whole time.
-	sort -n "$times" | awk -F '\t' -v now="$(date +%s)" '
-		NR == 1 { began = $1; next }
-		NR == 2 { printf "%6d s  packages and the program\n", $1 - began }
-		{ printf "%6d s  %s%s\n", $2 - $1, $3, $4 ? ": FAILED" : ""; failed += $4 != "" }
-		END { printf "%6d s  %s\n", now - began, failed ? failed " groups failed" : "all tests passed"; exit failed > 0 }'
-	status=$?
-	rm "$times"
-	exit "$status"
-	;;
-esac
-title=$1
-shift
-began=$(date +%s)
 here=$(dirname "${BASH_SOURCE[0]}")
-echo "== $title"
 log=$(mktemp "${TMPDIR:-/tmp}/pgbastion-tests.XXXXXX")
 "$here/starved.py" watch "$log.load" &
 watcher=$!
@@ -52,7 +29,7 @@ summary() {
 run "$@"
 status=$?
 if [ "$status" != 0 ] && again=$("$here/starved.py" judge "$log" "$log.load"); then
-	echo "== the machine was starved: $title"
+	echo "== the machine was starved"
 	summary
 	echo "== once more: $again"
 	# Several filters are a union: the group's own one goes.
@@ -65,10 +42,7 @@ if [ "$status" != 0 ] && again=$("$here/starved.py" judge "$log" "$log.load"); t
 	status=$?
 fi
 if [ "$status" != 0 ]; then
-	echo "== failed ($status): $title"
+	echo "== failed ($status)"
 	summary
-fi
-if [ -e "$times" ]; then
-	printf '%s\t%s\t%s\t%s\n' "$began" "$(date +%s)" "$title" "${status#0}" >>"$times"
 fi
 exit "$status"

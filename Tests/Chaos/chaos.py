@@ -1,17 +1,12 @@
-#!/usr/bin/env python3
 """No fault, once it is over, leaves an outage: random faults on three machines with real servers, under load.
-
-chaos.py [--minutes N] [--seed S] [--first ROUND] [--list]     as root; PGBASTION_BINARY names the program
 
 After each round the cluster has to be whole and writable within 60 s by itself. No acknowledged row may be missing on any server, and
 never may two servers be writable at once. A logical subscriber has to receive every acknowledged row too, unless pgbastion reports
 otherwise. The first failure ends the run; what explains it is printed and kept.
 """
 
-import argparse
 import json
 import os
-import random
 import shutil
 import statistics
 import sys
@@ -85,7 +80,7 @@ class Chaos:
         self.prepare(first)
         self.lab.configure(first, settings=self.settings)
         first.run("systemctl enable --now pgbastion")
-        self.until("the first server is writable", 90, lambda: self.sql(first, "CREATE TABLE ledger (writer int, number int)"))
+        self.until("the first server is writable", 90, lambda: self.sql(first, "CREATE TABLE ledger (number int)"))
         # Clients need no password here. The rules are copied with the data.
         rules = first.path(first.sql("SHOW hba_file"))
         rules.write_text("local all chaos trust\nhost all chaos,subscriber samenet trust\n" + rules.read_text())
@@ -134,9 +129,9 @@ class Chaos:
         for watcher in self.load.watchers:
             if watcher.machine is not writable[0] and not watcher.is_replica:
                 return f"the server of {watcher.machine.name} does not answer: {watcher.error}"
-        for writer in self.load.writers:
+        for machine, writer in zip(self.machines, self.load.writers):
             if writer.sent <= since:
-                return f"no row through the proxy of node{writer.number}: {writer.error}"
+                return f"no row through the proxy of {machine.name}: {writer.error}"
         for machine in self.machines:
             status = machine.status()
             if not status:
@@ -222,7 +217,7 @@ class Chaos:
             lost = missing(machine, expected, 15)
             if lost:
                 self.lost = max(self.lost, len(lost))
-                raise Failure(f"{machine.name} lacks {len(lost)} acknowledged rows (writer, number): {sorted(lost)[:10]}")
+                raise Failure(f"{machine.name} lacks {len(lost)} acknowledged rows: {sorted(lost)[:10]}")
         self.audited = len(expected)
 
     def go(self):
@@ -253,7 +248,7 @@ class Chaos:
                 machine.keep(f"{self.directory}/kept-{machine.name}")
             except (OSError, shutil.Error) as error:
                 self.say(f"not all of {machine.name} is kept: {str(error)[:200]}")
-        self.say(f"once more: make chaos SEED={self.options.seed}; from this round on: chaos.py --seed {self.options.seed} --first {number}")
+        self.say(f"once more: make test-chaos SEED={self.options.seed}; from this round on: FIRST_ROUND={number}")
         self.say(f"kept: {self.directory}")
 
     def explain(self):
@@ -326,13 +321,13 @@ class SubscribedChaos(Chaos):
             self.resynchronize(primary, reason="the slot is reported as lost")
             return
         expected = self.load.acknowledged()
-        skipped = self.subscriber.skipped(expected)
+        skipped = self.subscriber.skipped(expected, self.load.writers)
         if not skipped:
             self.received = len(expected)
         elif WARNING in json.dumps(primary.status()):
             self.resynchronize(primary, reason=f"it skipped {len(skipped)} rows, and status warns of that")
         else:
-            raise Failure(f"the subscriber silently skipped {len(skipped)} acknowledged rows (writer, number): {sorted(skipped)[:10]}")
+            raise Failure(f"the subscriber silently skipped {len(skipped)} acknowledged rows: {sorted(skipped)[:10]}")
 
     def resynchronize(self, primary, reason):
         self.say(f"resynchronizing the subscriber: {reason}")
@@ -367,21 +362,3 @@ def in_lab(name, test, program=None):
     if not os.path.isfile(program):
         sys.exit(f"{name}: no program at {program!r}; `make program` builds it, and PGBASTION_BINARY names it")
     return run_alone(name, test, lambda directory: image.with_program(directory, os.path.realpath(program)))
-
-
-def main():
-    parser = argparse.ArgumentParser(description="random faults on a cluster of three machines, under load")
-    parser.add_argument("--minutes", type=float, default=10, help="how long new rounds begin (default: 10)")
-    parser.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="repeats the faults of another run")
-    parser.add_argument("--first", type=int, default=0, help="the round to begin with")
-    parser.add_argument("--list", action="store_true", help="print the first 40 rounds of the seed and end")
-    options = parser.parse_args()
-    if options.list:
-        for number in range(options.first, options.first + 40):
-            print(number, "; ".join(map(str, round_of(options.seed, number))))
-        return 0
-    return in_lab("chaos", lambda lab: SubscribedChaos(options, lab).go())
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,35 +1,15 @@
 """The clients: writers that remember what was acknowledged, and a look at each server itself, whether it can be written to."""
 
 import time
+from contextlib import closing
+from functools import partial
 
-from Lab.clients import Client, Watcher
+from Lab.clients import Client, Ledger, Watcher, Writer, longest_pause
 from Lab.wire import SQLError, Session
 
 # An insert that never commits. The error tells what would have become of it.
 TRY_TO_WRITE = "DO $$ BEGIN INSERT INTO attempts VALUES (1); RAISE EXCEPTION 'writable'; END $$"
 RAISED, READ_ONLY = "P0001", "25006"
-
-
-class Writer(Client):
-    """Commits numbered rows through the proxy of one node."""
-
-    def __init__(self, machine):
-        super().__init__((machine.address, 5432))
-        self.number = machine.number
-        self.next = 0
-        self.acknowledged = []
-        # When the last statement that was acknowledged had been sent, and every acknowledgement that came late.
-        self.sent = 0.0
-
-    def turn(self):
-        # A number is used once: what became of a row without an answer is unknown.
-        self.next += 1
-        sent = time.monotonic()
-        _, notices = self.session.query(f"INSERT INTO ledger VALUES ({self.number}, {self.next})")
-        # A wait for the replicas that somebody cancelled: PostgreSQL says so, and promises nothing.
-        if not any("synchronous replication" in notice for notice in notices):
-            self.acknowledged.append((time.monotonic(), self.next))
-            self.sent = sent
 
 
 class InsertWatcher(Watcher):
@@ -53,7 +33,9 @@ class InsertWatcher(Watcher):
 
 class Load:
     def __init__(self, machines):
-        self.writers = [Writer(machine) for machine in machines]
+        self.ledger = Ledger("ledger")
+        # In the order of the machines, each through the proxy of its own.
+        self.writers = [Writer(self.ledger, partial(Session, (machine.address, 5432))) for machine in machines]
         self.watchers = [InsertWatcher(machine) for machine in machines]
         for client in self.writers + self.watchers:
             client.start()
@@ -62,13 +44,10 @@ class Load:
         return [watcher.machine for watcher in self.watchers if watcher.is_writable]
 
     def acknowledged(self):
-        return {(writer.number, number) for writer in self.writers for _, number in list(writer.acknowledged)}
+        return self.ledger.acknowledged.copy()
 
     def longest_pause(self, since, until):
-        """Seconds without any acknowledged row."""
-        times = sorted(at for writer in self.writers for at, _ in list(writer.acknowledged) if since <= at <= until)
-        times = [since] + times + [until]
-        return max(after - before for before, after in zip(times, times[1:]))
+        return longest_pause(self.writers, since, until)
 
 
 def missing(machine, expected, patience):
@@ -76,13 +55,8 @@ def missing(machine, expected, patience):
     end = time.monotonic() + patience
     while True:
         try:
-            session = Session(machine.server, within=10)
-            try:
-                rows, _ = session.query("SELECT writer, string_agg(number::text, ' ') FROM ledger GROUP BY writer", within=30)
-            finally:
-                session.close()
-            there = {(int(writer), int(number)) for writer, numbers in rows for number in numbers.split()}
-            lost = expected - there
+            with closing(Session(machine.server, within=10)) as session:
+                lost = expected - Ledger("ledger").rows(session)
         except (OSError, SQLError) as error:
             lost = expected
             if time.monotonic() >= end:

@@ -90,7 +90,7 @@ class Subscriber:
 
     def subscribe(self):
         # The key makes a change that arrives twice stop the subscription.
-        self.query("CREATE TABLE ledger (writer int, number int, PRIMARY KEY (writer, number))")
+        self.query("CREATE TABLE ledger (number int PRIMARY KEY)")
         self.query(f"CREATE SUBSCRIPTION {SLOT} CONNECTION '{self.source}' PUBLICATION ledger")
 
     def drop_subscription_and_rows(self):
@@ -100,15 +100,16 @@ class Subscriber:
         self.query(f"DROP SUBSCRIPTION {SLOT}")
         self.query("DROP TABLE ledger")
 
-    def skipped(self, expected):
+    def skipped(self, expected, writers):
         """The rows of `expected` that will never arrive: changes come in commit order, and each writer's last row is there."""
-        last = {}
-        for writer, number in expected:
-            last[writer] = max(number, last.get(writer, 0))
-        condition = " AND ".join(
-            f"EXISTS (SELECT FROM ledger WHERE writer = {writer} AND number >= {number})" for writer, number in last.items())
+        def has_caught_up(writer):
+            # A later row of the same writer proves as much.
+            rows = list(writer.times)
+            last = max(expected.intersection(rows), default=0)
+            return not last or self.query(f"SELECT FROM ledger WHERE number = ANY (ARRAY{[row for row in rows if row >= last]})")
+
         deadline = time.monotonic() + CATCH_UP_SECONDS
-        while self.query(f"SELECT {condition}") != [["t"]]:
+        while not all(map(has_caught_up, writers)):
             if time.monotonic() > deadline:
                 tail = "\n".join(self.log.read_text(errors="replace").splitlines()[-8:])
                 raise Failure(f"the subscriber did not catch up within {CATCH_UP_SECONDS} s:\n{tail}")

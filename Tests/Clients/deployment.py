@@ -1,11 +1,9 @@
 """The cluster under test: three new nodes on loopback that move sessions, with an application's role and database."""
 
 import json
-import signal
-import subprocess
 
-from cluster import Cluster, Failure, send, wait
-from Lab.wire import Session
+from Lab import commands, expect
+from Lab.loopback import Cluster, query, wait
 from protocol import Connection
 
 USER, PASSWORD, DATABASE = "app", "app-password", "shop"
@@ -15,16 +13,8 @@ DEFAULT_RULES = ["host all all all scram-sha-256"]
 MAX_CONNECTIONS = 200
 
 
-def expect(condition, problem):
-    if not condition:
-        raise Failure(problem)
-
-
 def run(*command, environment=None):
-    done = subprocess.run(
-        command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=60, env=environment)
-    expect(done.returncode == 0, f"{command[0]}: {done.stderr.strip() or done.stdout.strip()}")
-    return done.stdout.strip()
+    return commands.run(*command, timeout=60, environment=environment).strip()
 
 
 def self_signed_certificate(directory):
@@ -37,25 +27,15 @@ def self_signed_certificate(directory):
     return certificate, key
 
 
-def as_superuser(socket_path, statements, database="postgres"):
-    """Runs each statement in its own transaction, and returns the rows of the last one."""
-    session = Session(str(socket_path), user="postgres", database=database, within=30)
-    try:
-        return [session.query(statement, within=30)[0] for statement in statements][-1]
-    finally:
-        session.close()
-
-
 class Deployment(Cluster):
-    def __init__(self, directory, programs):
-        super().__init__("clients", directory, (directory / "pgbastion").resolve(), programs, nodes=3)
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
         self.authority = self.nodes[0].state / "certificates/authority.crt"
         self.rule_sets = 0
-        for node in self.nodes:
-            node.configuration.write_text(node.configuration.read_text().replace("proxy: {", "proxy: {" + PROXY_SETTINGS))
+        self.edit("proxy: {", "proxy: {" + PROXY_SETTINGS, reload=False)
 
     def start(self):
-        first, *others = self.nodes
+        first = self.nodes[0]
         first.start()
         wait("the first node serves", 90, lambda: self.is_whole(1))
         # Before the others join, so that only one server has to restart.
@@ -63,26 +43,11 @@ class Deployment(Cluster):
         first.pgbastion("node", "restart", first.name, "--postgres", "--yes")
         wait("max_connections is raised", 60, lambda: self.is_whole(1) and first.ask("SHOW max_connections") == str(MAX_CONNECTIONS))
         self.sql(f"CREATE ROLE {USER} LOGIN PASSWORD '{PASSWORD}'", f"CREATE DATABASE {DATABASE} OWNER {USER}", database="postgres")
-        for node in others:
-            node.start()
-        for node in others:
-            words = ("peer", "add", node.name, f"127.0.0.1:{node.raft}")
-            wait(f"{node.name} is a member", 60, lambda words=words: first.pgbastion(*words, check=False).returncode == 0)
+        self.join_others()
         self.wait_until_healthy()
         expect(self.primary() is first, "a failover while the cluster formed")
         for node in self.nodes:
             wait(f"the proxy of {node.name} accepts TLS", 30, lambda node=node: self.connect(node).close() is None)
-
-    def stop(self):
-        for node in self.nodes:
-            for process in node.processes("serve"):
-                send(process, signal.SIGKILL)
-            for process in node.processes("proxy"):
-                send(process, signal.SIGTERM)
-        super().stop()
-
-    def wait_until_healthy(self):
-        wait("every node is healthy", 90, self.is_whole)
 
     def connect(self, node, user=USER, **options):
         """Opens a session with verified TLS through the primary port of the node's proxy."""
@@ -90,8 +55,7 @@ class Deployment(Cluster):
 
     def sql(self, *statements, database=DATABASE):
         """Runs the statements on the primary, not through a proxy."""
-        primary = self.primary()
-        return as_superuser(primary.run / f".s.PGSQL.{primary.port}", statements, database)
+        return query(self.primary().socket, *statements, database=database, within=30)
 
     def wait_for_replicas(self):
         position = self.sql("SELECT pg_current_wal_lsn()")[0][0]
@@ -100,27 +64,6 @@ class Deployment(Cluster):
 
     def clients(self):
         return json.loads(self.nodes[0].pgbastion("connections", "--clients", "-o", "json").stdout)["data"]["clients"]
-
-    def switch_over(self):
-        """Makes the next node the primary, and returns it."""
-        old = self.primary()
-        target = self.nodes[old.number % len(self.nodes)]
-
-        def has_switched():
-            done = old.pgbastion("switchover", "--to", target.name, "--yes", check=False)
-            # This refusal changes nothing, and passes when the target has caught up.
-            expect(done.returncode == 0 or "replica.caught_up" in done.stderr, f"switchover to {target.name}: {done.stderr.strip()}")
-            return done.returncode == 0
-
-        wait(f"{target.name} takes over", 60, has_switched)
-        return target
-
-    def restart_daemon(self, node):
-        (daemon,) = node.processes("serve")
-        send(daemon, signal.SIGTERM)
-        wait(f"the daemon of {node.name} exits", 30, lambda: daemon not in node.processes("serve"))
-        node.start()
-        self.wait_until_healthy()
 
     def set_rules(self, rules):
         """Sets the cluster's pg_hba.conf, and returns when both ports of every proxy apply it."""

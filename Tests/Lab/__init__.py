@@ -1,7 +1,6 @@
-"""The multi-machine test lab; README.md shows how to use it."""
+"""The system-test harness; README.md shows how to use it."""
 
-from .commands import Failure, expect, wait
+from .commands import SOURCE, Failure, expect, wait
 from .lab import Lab
-from .runner import needs, short
 
-__all__ = ["Failure", "Lab", "expect", "needs", "short", "wait"]
+__all__ = ["SOURCE", "Failure", "Lab", "expect", "wait"]

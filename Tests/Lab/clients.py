@@ -1,4 +1,4 @@
-"""Clients of the machines' PostgreSQL servers, which collect the evidence for the closing checks."""
+"""Clients of the PostgreSQL servers, which collect the evidence for the closing checks."""
 
 import ctypes
 import itertools
@@ -8,7 +8,7 @@ import threading
 import time
 from contextlib import closing
 
-from .commands import Failure, expect
+from .commands import Failure, expect, wait
 from .wire import Session, SQLError
 
 SETRESUID = {"x86_64": 117, "aarch64": 147}
@@ -31,7 +31,7 @@ def _set_user_of_thread(user: int) -> None:
 
 
 class Client(threading.Thread):
-    """A loop with one session, which is reopened after every error."""
+    """A loop with one session, which is reopened after every error, and when `turn` returns True."""
 
     pause = 0.02
 
@@ -41,6 +41,7 @@ class Client(threading.Thread):
         self.session = None
         self.is_over = False
         self.error = None
+        self.errors: list[str] = []
 
     def run(self):
         while not self.is_over:
@@ -48,10 +49,13 @@ class Client(threading.Thread):
                 self.session = self.connect()
                 with closing(self.session):
                     while not self.is_over:
-                        self.turn()
+                        is_last = self.turn()
                         time.sleep(self.pause)
+                        if is_last:
+                            break
             except (OSError, SQLError) as error:
                 self.error, self.session = error, None
+                self.errors.append(str(error))
                 time.sleep(max(0.1, 2 * self.pause))
 
     def connect(self) -> Session:
@@ -98,6 +102,11 @@ class Watcher(Client):
         if is_writable is not None:
             self.last_answer = ended
 
+    def session_if_writable(self) -> Session:
+        if not self.is_writable:
+            raise ConnectionError("not writable")
+        return superuser_session(self.machine)
+
     @property
     def is_writable(self) -> bool:
         return self.is_in_span and time.monotonic() - self.last_writable < 1
@@ -119,9 +128,14 @@ def two_writers(watchers: list[Watcher]) -> tuple[float, float, str] | None:
 
 
 class Ledger:
-    """Numbered rows in the table lab_rows. A number is used once, since a row that was not acknowledged may or may not exist."""
+    """Numbered rows. A number is used once, since a row that was not acknowledged may or may not exist.
 
-    def __init__(self):
+    `table` must exist and have the column `number`; `other_columns` gives values to further ones. By default, lab_rows is created.
+    """
+
+    def __init__(self, table: str | None = None, **other_columns: int):
+        self.table, self.other_columns = table or "lab_rows", other_columns
+        self.creation = "" if table else "CREATE TABLE IF NOT EXISTS lab_rows (number int);"
         self.numbers = itertools.count(1)
         self.acknowledged: set[int] = set()
         self.reported_lost: set[int] = set()
@@ -129,7 +143,8 @@ class Ledger:
     def insert(self, session: Session, count: int, timeout: float) -> set[int]:
         """Commits `count` rows, and returns them if they were acknowledged."""
         rows = set(itertools.islice(self.numbers, count))
-        statement = f"CREATE TABLE IF NOT EXISTS lab_rows (number int); INSERT INTO lab_rows SELECT unnest(ARRAY{list(rows)})"
+        columns = self.other_columns | {"number": f"unnest(ARRAY{list(rows)})"}
+        statement = f"{self.creation} INSERT INTO {self.table} ({', '.join(columns)}) SELECT {', '.join(map(str, columns.values()))}"
         _, notices = session.query(statement, timeout)
         # A cancelled wait for the replicas promises nothing, and PostgreSQL says so.
         if any("synchronous replication" in notice for notice in notices):
@@ -144,30 +159,36 @@ class Ledger:
         except (OSError, SQLError) as error:
             raise Failure(f"cannot write on {machine.name}: {error}") from error
 
-    @staticmethod
-    def read(machine) -> set[int]:
-        try:
-            with closing(superuser_session(machine)) as session:
-                if session.query("SELECT to_regclass('lab_rows')", 30)[0] == [[None]]:
-                    return set()
-                return {int(number) for (number,) in session.query("SELECT number FROM lab_rows", 30)[0]}
-        except (OSError, SQLError) as error:
-            raise Failure(f"cannot read on {machine.name}: {error}") from error
+    def rows(self, session: Session) -> set[int]:
+        if self.creation and session.query("SELECT to_regclass('lab_rows')", 30)[0] == [[None]]:
+            return set()
+        (text,) = session.query(f"SELECT string_agg(number::text, ' ') FROM {self.table}", 120)[0][0]
+        return set(map(int, (text or "").split()))
 
 
 class Writer(Client):
-    """Commits rows on the server of one machine whenever that is writable, rightly or not."""
+    """Commits one row of the ledger after another, in the session that `connect` gives, or with `reconnects` each in a new one."""
 
-    pause = 0.1
-
-    def __init__(self, watcher: Watcher, ledger: Ledger):
+    def __init__(self, ledger: Ledger, connect, pause: float = Client.pause, timeout: float = 3, reconnects: bool = False):
         super().__init__(None)
-        self.watcher, self.ledger = watcher, ledger
-
-    def connect(self) -> Session:
-        if not self.watcher.is_writable:
-            raise ConnectionError("not writable")
-        return superuser_session(self.watcher.machine)
+        self.ledger, self.connect, self.pause, self.timeout, self.reconnects = ledger, connect, pause, timeout, reconnects
+        # When each of its rows was acknowledged, and when the last of them had been sent.
+        self.times: dict[int, float] = {}
+        self.sent = 0.0
 
     def turn(self):
-        self.ledger.insert(self.session, count=1, timeout=20)
+        sent = time.monotonic()
+        for number in self.ledger.insert(self.session, count=1, timeout=self.timeout):
+            self.times[number], self.sent = time.monotonic(), sent
+        return self.reconnects
+
+    def wait_for_rows(self, count: int, timeout: float) -> None:
+        wanted = len(self.times) + count
+        wait(f"{count} more acknowledged rows", timeout, lambda: len(self.times) >= wanted, interval=0.05)
+
+
+def longest_pause(writers: list[Writer], since: float | None = None, until: float | None = None) -> float:
+    """Seconds without any acknowledged row; by default between the first and the last one."""
+    times = sorted(at for writer in writers for at in list(writer.times.values()))
+    since, until = since or times[0], until or times[-1]
+    return max(after - before for before, after in itertools.pairwise([since, *(at for at in times if since <= at <= until), until]))

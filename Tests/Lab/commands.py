@@ -34,24 +34,24 @@ def expect(condition, message: str) -> None:
         raise Failure(message)
 
 
-def wait(what: str, timeout: float, condition: Callable, interval: float = 0.2):
-    """Returns the first true value of `condition`. A Failure that it raises means "not yet", and is quoted at the timeout."""
+def wait(what: str, timeout: float, condition: Callable, interval: float = 0.2, not_yet=Failure):
+    """Returns the first true value of `condition`. The exceptions in `not_yet` are retried, and the last one is quoted at the timeout."""
     deadline = time.monotonic() + timeout
     while True:
         reason = ""
         try:
             if value := condition():
                 return value
-        except Failure as failure:
+        except not_yet as failure:
             reason = f": {failure}"
         expect(time.monotonic() < deadline, f"not within {timeout} s: {what}{reason}")
         time.sleep(interval)
 
 
-def run(*command, timeout: float = 120, check: bool = True, stdin: str = "", environment: dict | None = None) -> Output:
+def run(*command, timeout: float = 120, check: bool = True, stdin: str = "", environment: dict | None = None, cwd=None) -> Output:
     try:
         done = subprocess.run(
-            command, input=stdin.encode(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=timeout, env=environment, check=False
+            command, input=stdin.encode(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=timeout, env=environment, cwd=cwd
         )
         output = Output(done.stdout, done.returncode)
     except subprocess.TimeoutExpired as expired:

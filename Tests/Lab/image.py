@@ -43,13 +43,11 @@ def mount_overlay(layers: list[Path], directory: Path) -> None:
     run("mount", "-t", "overlay", "-o", options, "overlay", directory / "tree")
 
 
-def with_package(directory: Path, package: Path, program: Path | None = None) -> list[Path]:
-    """The layers of this system with the Debian package installed. `program` replaces the one in the package."""
+def with_package(directory: Path, package: Path) -> list[Path]:
+    """The layers of this system with the Debian package installed."""
     with _copy_of_this_system(directory) as tree:
         shutil.copy(package, tree / "root/pgbastion.deb")
         run("chroot", tree, "dpkg", "--install", "--no-triggers", "/root/pgbastion.deb", environment=ENVIRONMENT)
-        if program:
-            shutil.copy(program, tree / "usr/bin/pgbastion")
         _copy_libraries(tree / "usr/bin/pgbastion", tree)
     return [directory / "changes", Path("/")]
 

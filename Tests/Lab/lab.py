@@ -6,13 +6,14 @@ import shlex
 import shutil
 import tempfile
 import time
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from . import invariants, pages
-from .clients import Ledger, Watcher, Writer, two_writers
+from .clients import Ledger, Watcher, Writer, superuser_session, two_writers
 from .commands import Failure, expect, run, wait
 from .machine import Machine, remove_cgroup
+from .wire import SQLError
 
 SERVER_LOG = "/var/lib/pgbastion/postgresql/postgresql.log"
 
@@ -46,6 +47,13 @@ class Lab:
         self.started = time.monotonic()
 
     def __enter__(self):
+        self.open()
+        return self
+
+    def __exit__(self, kind, error, traceback):
+        self.close(error)
+
+    def open(self) -> None:
         self.results.mkdir(parents=True, exist_ok=True)
         self.store.mkdir(parents=True)
         self.store.chmod(0o1777)
@@ -57,15 +65,14 @@ class Lab:
         self.cgroup = Path(tempfile.mkdtemp(prefix="pgbastion-lab-", dir=f"/sys/fs/cgroup{own}"))
         bridge = "link add br0 address 02:00:00:00:01:fe type bridge\naddress add 10.0.1.254/24 dev br0\nlink set br0 up\n"
         run("ip", "-batch", "-", stdin="link set lo up\n" + bridge)
-        return self
 
-    def __exit__(self, kind, error, traceback):
+    def close(self, error: BaseException | None) -> None:
         has_passed = False
         try:
             if not error:
                 self.check()
                 has_passed = True
-            elif kind is not KeyboardInterrupt:
+            elif not isinstance(error, KeyboardInterrupt):
                 # Worse than whatever else failed, and often its cause.
                 self.check_single_writer()
                 self.check_invariants()
@@ -234,11 +241,15 @@ class Lab:
         return wait("an acknowledged commit", timeout, lambda: self.ledger.write(self.primary(timeout), count))
 
     def rows(self, machine: Machine) -> set[int]:
-        return self.ledger.read(machine)
+        try:
+            with closing(superuser_session(machine)) as session:
+                return self.ledger.rows(session)
+        except (OSError, SQLError) as error:
+            raise Failure(f"cannot read on {machine.name}: {error}") from error
 
     def start_writes(self) -> None:
         """Commits rows in the background, on whichever of the present machines accepts them."""
-        self.writers = [Writer(watcher, self.ledger) for watcher in self.watchers]
+        self.writers = [Writer(self.ledger, watcher.session_if_writable, pause=0.1, timeout=20) for watcher in self.watchers]
         for writer in self.writers:
             writer.start()
 

@@ -28,6 +28,12 @@ def inside(body):
     return os.waitstatus_to_exitcode(os.waitpid(first, 0)[1])
 
 
+def make_mounts_private():
+    """What this process mounts from now on disappears with it."""
+    _unshare(ctypes.CDLL(None, use_errno=True), NEW_MOUNTS)
+    run("mount", "--make-rprivate", "/")
+
+
 def _interrupt(*_):
     """The first signal ends the run; what comes after it, perhaps the same one on another way, does not disturb the end."""
     for number in (signal.SIGINT, signal.SIGTERM):

@@ -14,27 +14,11 @@ import sys
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from Lab import expect, wait
-from Lab.clients import Client
+from Lab.clients import Ledger, Writer
+from Lab.wire import Session
 from Lab.runner import run_alone
 
 DATA = "/var/lib/postgresql/15/main"
-
-
-class Writer(Client):
-    """Commits rows through the proxy, and counts what was acknowledged and how often it had to begin anew."""
-
-    def __init__(self, host):
-        super().__init__((host.address, 5432))
-        self.acknowledged, self.sessions = 0, 0
-
-    def connect(self):
-        session = super().connect()
-        self.sessions += 1
-        return session
-
-    def turn(self):
-        self.session.query("INSERT INTO ledger VALUES (1)")
-        self.acknowledged += 1
 
 
 class Node:
@@ -87,7 +71,7 @@ class Node:
     def upgrades(self, versions, writer):
         before = self.processes()
         expect(all(before.values()) and "0" not in before.values(), f"not everything runs: {before}")
-        began = writer.acknowledged
+        began = len(writer.times)
         # apt would take the newer server in the same run.
         self.host.run("apt-mark hold postgresql-15")
         told = self.host.run(f"apt install --yes /root/{versions[1]}", 300)
@@ -104,8 +88,8 @@ class Node:
         self.host.run("needrestart -r a", 120)
         expect(self.processes() == before, f"after the upgrade of PostgreSQL: {self.processes()}, not {before}")
         expect(self.advice()[0] == {"daemon_restarted", "server_restarted"}, f"doctor: {self.advice()}")
-        wait("another acknowledged row", 10, lambda: writer.acknowledged > began + 10)
-        expect(writer.sessions == 1, f"the client had to connect {writer.sessions} times")
+        wait("another acknowledged row", 10, lambda: len(writer.times) > began + 10)
+        expect(not writer.errors, f"the client lost its session: {writer.errors[:3]}")
         self.say(f"PostgreSQL went from {old} to {new}, and needrestart ran; the server goes on, and doctor says that it is the old one")
 
         refused = self.host.run("apt remove --yes pgbastion", check=False)
@@ -156,10 +140,11 @@ def test(packages, host):
     node = Node(host)
     node.install(files)
     node.begin()
-    writer = Writer(host)
+    writer = Writer(Ledger("ledger"), lambda: Session((host.address, 5432)))
     writer.start()
     try:
-        wait("the first row", 10, lambda: writer.acknowledged)
+        wait("the first row", 10, lambda: writer.times)
+        writer.errors.clear()
         node.upgrades(files, writer)
         node.restarts()
     finally:

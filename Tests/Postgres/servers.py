@@ -8,7 +8,7 @@ import subprocess
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-class Missing(Exception):
+class Missing(RuntimeError):
     pass
 
 

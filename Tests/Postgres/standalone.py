@@ -1,12 +1,11 @@
-"""The last steps of versions.py: docs/leaving-pgbastion.md with the paths of a cluster on loopback, and without systemd."""
+"""The last steps of test_versions.py: docs/leaving-pgbastion.md with the paths of a cluster on loopback, and without systemd."""
 
-import getpass
 import shutil
 import signal
 import subprocess
 
-from cluster import Failure, send, wait
-from Lab import pages
+from Lab import Failure, pages
+from Lab.loopback import send, wait
 
 PAGE = "docs/leaving-pgbastion.md"
 # Read at once: the user that the story becomes may not reach the source tree.
@@ -24,7 +23,6 @@ def follow(text, node, data=None):
         "/var/lib/pgbastion": node.state,
         "/usr/lib/postgresql/15/bin": node.cluster.programs,
         "runuser -u postgres -- ": "",
-        "-o postgres": f"-o {getpass.getuser()}",
     }
     for printed, own in places.items():
         text = text.replace(printed, str(own))

@@ -1,16 +1,14 @@
 """A cluster with data worth upgrading, and a client that keeps writing to it."""
 
-import contextlib
 import os
-import pathlib
-import subprocess
-import threading
-import time
+from contextlib import closing
 
-from cluster import Cluster, Failure, wait
-from Lab.wire import Session, SQLError, get
+from Lab import expect
+from Lab.clients import Ledger, Writer
+from Lab.loopback import DEBIAN, Cluster, first_value, query, wait
+from Lab.wire import Session
+from Postgres import servers
 
-DEBIAN = pathlib.Path("/etc/postgresql")
 DATABASE = "shop"
 SCHEMA = """
 CREATE EXTENSION amcheck; CREATE EXTENSION hstore; CREATE EXTENSION pg_trgm; CREATE EXTENSION citext; CREATE EXTENSION pg_stat_statements;
@@ -30,89 +28,28 @@ DIGEST = "SELECT count(*) || ' ' || sum(hashtextextended(t::text, 0)::numeric) F
 TABLES = ["orders", "documents", "totals", "bulk", "(SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata)"]
 
 
-def expect(condition, message):
-    if not condition:
-        raise Failure(message)
-
-
-def run(programs, name, *arguments, cwd="/"):
-    done = subprocess.run(
-        [programs / name, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=900, cwd=cwd)
-    expect(done.returncode == 0, f"{name}: {done.stdout.strip()[-600:]} {done.stderr.strip()[-600:]}")
-
-
 def sql(node, statement):
     """The first value from the database with the test's data."""
-    session = Session(str(node.run / f".s.PGSQL.{node.port}"), user="postgres", database=DATABASE, within=20)
-    try:
-        rows, _ = session.query(statement, within=900)
-        return rows[0][0] if rows else None
-    finally:
-        session.close()
-
-
-class Writer(threading.Thread):
-    """Inserts numbered rows through one node's proxy, each in a new session."""
-
-    def __init__(self, node):
-        super().__init__(daemon=True)
-        self.node, self.acknowledged, self.errors, self.longest_gap, self.is_stopping = node, [], [], 0.0, False
-        self.start()
-
-    def run(self):
-        number, last = time.time_ns(), time.monotonic()
-        while not self.is_stopping:
-            number += 1
-            try:
-                session = Session(("127.0.0.1", self.node.writes), user="postgres", within=120)
-                try:
-                    session.query(f"INSERT INTO written VALUES ({number})", within=120)
-                finally:
-                    session.close()
-                self.acknowledged.append(number)
-                self.longest_gap, last = max(self.longest_gap, time.monotonic() - last), time.monotonic()
-            except (OSError, SQLError) as error:
-                self.errors.append(str(error))
-            time.sleep(0.1)
-
-    def finish(self):
-        """Writes continue, and every acknowledged row is there. The proxy finds the primary: a restarted node may name a former one."""
-        count = len(self.acknowledged)
-        wait("a further write", 60, lambda: len(self.acknowledged) > count)
-        self.is_stopping = True
-        self.join()
-        with contextlib.closing(Session(("127.0.0.1", self.node.writes), user="postgres", within=120)) as session:
-            rows, _ = session.query("SELECT number FROM written", within=120)
-        lost = set(self.acknowledged) - {int(number) for (number,) in rows}
-        expect(not lost, f"{len(lost)} acknowledged rows are lost")
+    return first_value(query(node.socket, statement, database=DATABASE, within=900))
 
 
 class UpgradeCluster(Cluster):
     """Three nodes with a tablespace. node1 has a separate WAL directory, and optionally Debian's layout. node2 has a data
     directory that cannot be renamed, like a mount point."""
 
-    def __init__(self, directory, program, old, new, megabytes, uses_debian_layout):
-        (self.old_version, old_programs), (self.new_version, self.new_programs) = old, new
-        extra = f"failover: {{primary_lease: 10s}}\nbackup: {{dir: {directory}/backups}}\n"
-        super().__init__("main", directory, program, old_programs, nodes=3, extra=extra)
-        self.megabytes, self.expected = megabytes, None
-        self.debian_name = directory.name if uses_debian_layout else None
+    def create(self, old_version, new_version, megabytes, uses_debian_layout):
+        self.old_version, self.new_version, self.new_programs = old_version, new_version, servers.programs(new_version).resolve()
+        self.megabytes, self.ledger = megabytes, Ledger("written")
+        self.debian_name = "upgraded" if uses_debian_layout else None
         fixed = self.nodes[1].home / "volume" / "data"
-        for node in self.nodes:
-            text = node.configuration.read_text().replace("{bin_dir:", f"{{upgrade_bin_dir: {self.new_programs}, bin_dir:")
-            node.configuration.write_text(text.replace(str(self.nodes[1].data), str(fixed)))
+        self.edit("{bin_dir:", f"{{upgrade_bin_dir: {self.new_programs}, bin_dir:", reload=False)
+        self.edit(str(self.nodes[1].data), str(fixed), nodes=self.nodes[1:2], reload=False)
         self.nodes[1].data = fixed
-
-    def create(self):
         first, second, _ = self.nodes
-        run(self.programs, "initdb", "-D", first.data, "-U", "postgres", "--auth=trust", "--no-sync", "-E", "UTF8", "--locale=C",
-            f"--waldir={first.home}/wal")
-        with open(first.data / "postgresql.conf", "a") as file:
-            file.write(f"port = {first.port}\nlisten_addresses = '127.0.0.1'\nunix_socket_directories = '{first.run}'\n"
-                       "dynamic_shared_memory_type = mmap\nshared_preload_libraries = 'pg_stat_statements'\n"
-                       "archive_mode = on\narchive_command = 'true'\n")
+        settings = "shared_preload_libraries = 'pg_stat_statements'\narchive_mode = on\narchive_command = 'true'\n"
+        first.initdb(f"--waldir={first.home}/wal", settings=first.own_settings + settings)
         options = ["-o", f"-c config_file={self.adopt_debian_layout()}"] if self.debian_name else []
-        run(self.programs, "pg_ctl", "-D", first.data, "-l", first.home / "server.log", *options, "-w", "start")
+        self.run("pg_ctl", "-D", first.data, "-l", first.home / "server.log", *options, "-w", "start")
         (first.home / "tablespace").mkdir()
         for statement in (f"CREATE TABLESPACE outside LOCATION '{first.home}/tablespace'", f"CREATE DATABASE {DATABASE}",
                           "CREATE TABLE written (number bigint PRIMARY KEY)"):
@@ -123,11 +60,22 @@ class UpgradeCluster(Cluster):
         wait("the first node serves", 60, lambda: self.primary() is first)
         second.data.mkdir(parents=True, mode=0o700)
         second.data.parent.chmod(0o555)
-        for node in self.nodes[1:]:
-            node.start()
-            wait(f"{node.name} is a member", 60, lambda node=node: first.pgbastion(
-                "peer", "add", node.name, f"127.0.0.1:{node.raft}", check=False).returncode == 0)
+        self.join_others()
         self.wait_until_whole(self.old_version)
+
+    def start_writer(self, node):
+        """Through the node's proxy, each row in a new session."""
+        writer = Writer(self.ledger, lambda: Session(node.proxy, user="postgres", within=120), pause=0.1, timeout=120, reconnects=True)
+        writer.start()
+        return writer
+
+    def finish(self, writer):
+        """Writes continue, and every acknowledged row is there. The proxy finds the primary: a restarted node may name a former one."""
+        writer.wait_for_rows(1, timeout=60)
+        writer.stop()
+        with closing(writer.connect()) as session:
+            lost = writer.times.keys() - self.ledger.rows(session)
+        expect(not lost, f"{len(lost)} acknowledged rows are lost")
 
     def adopt_debian_layout(self):
         """node1 gets its configuration from /etc, as if pg_createcluster had made it."""
@@ -142,8 +90,7 @@ class UpgradeCluster(Cluster):
 
     def upgrade(self, node=None):
         """What `postgres upgrade-status` says."""
-        answer = get(str((node or self.nodes[2]).run / "api.sock"), "/v1/operations/postgres.upgrade-status")
-        return (answer or {}).get("data") or {}
+        return (node or self.nodes[2]).operation("postgres.upgrade-status")
 
     @staticmethod
     def digest(node):
@@ -178,8 +125,3 @@ class UpgradeCluster(Cluster):
             return [name for name in names if "pgbastion-upgrade-" in name or name == "upgrade.json"]
 
         wait("the files of the upgrade are deleted", 60, lambda: not leftovers())
-
-    def stop(self):
-        super().stop()
-        if self.nodes[1].data.parent.exists():
-            self.nodes[1].data.parent.chmod(0o755)

@@ -1,4 +1,4 @@
-"""Runs runbooks as an operator does, and reports each result for the table of `make runbooks`."""
+"""Runs runbooks as an operator does, and reports each result for the table of `make test-runbooks`."""
 
 import json
 import re

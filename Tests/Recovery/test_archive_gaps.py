@@ -1,12 +1,15 @@
 """Archives whose history files have gaps. The tests of release d4b8510 need its program in OLD_PROGRAM."""
 
+import pytest
 from archive_site import Site
 from archive_steps import accept
-from Lab import expect, short, wait
+from Lab import expect, wait
+from Lab.marks import needs_old_program, short
 from offsite_cluster import RESTORE
 from stock_restore import Software
-from test_upgrades import NEW, OLD_PROGRAM, install_old_program
+from test_upgrades import NEW, install_old_program
 
+pytestmark = pytest.mark.recovery
 DOCTOR = "pgbastion doctor postgres"
 
 
@@ -59,7 +62,8 @@ def old_site_with_gaps(lab) -> Site:
     return site
 
 
-def archive_of_d4b8510_is_restored_whole(lab):
+@needs_old_program
+def test_archive_of_d4b8510_is_restored_whole(lab):
     site = old_site_with_gaps(lab)
     restore_on_new_machine(site)
     lab.check_rows()
@@ -67,12 +71,9 @@ def archive_of_d4b8510_is_restored_whole(lab):
     expect(site.stock.check("after the new version's restore") == lab.ledger.acknowledged, "a plain restore has other rows")
 
 
-def upgrade_repairs_archive_of_d4b8510(lab):
+@needs_old_program
+def test_upgrade_repairs_archive_of_d4b8510(lab):
     site = old_site_with_gaps(lab)
     site.nodes[0].run(f"install {NEW} /usr/bin/pgbastion && systemctl restart pgbastion")
     wait("the gaps are filled", 120, lambda: not missing_timelines(site))
     expect(site.stock.check("after the upgrade") == lab.ledger.acknowledged, "a plain restore has other rows")
-
-
-OLD_TESTS = archive_of_d4b8510_is_restored_whole, upgrade_repairs_archive_of_d4b8510
-GENERATED_TESTS = {test.__name__: test for test in OLD_TESTS} if OLD_PROGRAM else {}

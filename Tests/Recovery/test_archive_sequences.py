@@ -1,17 +1,20 @@
 """Seeded sequences of recoveries: stock tools restore every archived commit at any moment, and intact data can be promoted.
 
-SEQUENCES is the number of seeds (default: 100).
+SEED selects other seeds than 1 to 100.
 """
 
-import os
 from functools import partial
 
+import pytest
 import archive_steps
 from archive_sequences import Step, draw
 from archive_site import Site
-from Lab import Failure, expect, needs
+from Lab import Failure, expect
+from Lab.marks import needs, needs_postgres, numbers
 from Postgres import pgbackrest
 from stock_restore import Software
+
+pytestmark = pytest.mark.recovery
 
 
 def take(site: Site, step: Step) -> None:
@@ -63,7 +66,13 @@ def check_promotion(site: Site, step: Step, on_every_node: set[int]) -> None:
     check_end(site, "after the power cut and the recovery from it")
 
 
-def run_sequence(seed: int, lab) -> None:
+def case(seed: int):
+    version = draw(seed).version
+    return pytest.param(seed, id=f"{seed}-pg{version}", marks=[] if version == 15 else [needs(pgbackrest.download), *needs_postgres(version)])
+
+
+@pytest.mark.parametrize("seed", list(map(case, numbers("SEED", range(1, 101)))))
+def test_archive_sequence(seed: int, lab) -> None:
     sequence = draw(seed)
     lab.log(str(sequence))
     try:
@@ -84,13 +93,4 @@ def run_sequence(seed: int, lab) -> None:
         check_promotion(site, last, on_every_node)
         lab.check()
     except Failure as failure:
-        raise Failure(f"{failure}\n{sequence}\nagain: make test-recovery FILTER=archive_sequences.seed_{seed}_") from failure
-
-
-def generate():
-    for seed in range(1, int(os.environ.get("SEQUENCES", "100")) + 1):
-        test, version = partial(run_sequence, seed), draw(seed).version
-        yield f"seed_{seed}_pg{version}", test if version == 15 else needs(pgbackrest.download, test)
-
-
-GENERATED_TESTS = dict(generate())
+        raise Failure(f"{failure}\n{sequence}\nagain: make test-recovery K=archive_sequence SEED={seed}") from failure

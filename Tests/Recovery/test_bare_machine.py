@@ -5,8 +5,12 @@ import os
 import re
 import time
 
-from Lab import expect, short, wait
+import pytest
+from Lab import expect, wait
+from Lab.marks import short
 from offsite_cluster import CONFIGURATION, DATA, PAGE, PGBACKREST, RESTORE, RUNBOOK, archive_wal, archiving_cluster, base_backup, destroy
+
+pytestmark = pytest.mark.recovery
 
 
 def run_next_commands(machine, output):
@@ -124,6 +128,7 @@ def test_drill(lab):
     lab.wait_healthy([node1, node2])
 
 
+@pytest.mark.alone
 def test_time_to_first_write(lab):
     """At most 10 s more than pgBackRest and pg_ctl alone. RESTORE_MEGABYTES sets the size of the database."""
     megabytes = int(os.environ.get("RESTORE_MEGABYTES", "1024"))

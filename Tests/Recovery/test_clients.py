@@ -1,7 +1,9 @@
 """Clients on another machine: verified TLS at every name, client certificates, and a rotation that is interrupted."""
 
+import pytest
 from Lab import expect, wait
 
+pytestmark = pytest.mark.recovery
 VIRTUAL_IP = "10.0.1.100"
 CA_FILE = "/var/lib/pgbastion/certificates/authority.crt"
 CREATE_ROLE = "CREATE ROLE app LOGIN PASSWORD 'app-password'"

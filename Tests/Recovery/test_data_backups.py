@@ -3,10 +3,13 @@
 import json
 import re
 
+import pytest
 from Lab import expect, wait
+from Lab.marks import needs
 from offsite_cluster import archive_wal
-from test_offsite import AWS, data, fails, s3_server
+from test_offsite import AWS, data, download_minio, fails, s3_server
 
+pytestmark = pytest.mark.recovery
 FILE = "/etc/pgbackrest/pgbackrest.conf"
 SETUP = "pgbastion backup setup --yes"
 
@@ -119,6 +122,7 @@ def test_repository_host(lab):
     vault.run("head -c 8 /srv/pg/backup/main/backup.info | grep -q Salted__")
 
 
+@needs(download_minio)
 def test_s3(lab):
     (node,) = lab.cluster(1)
     vault = s3_server(lab, tls=True)

@@ -2,8 +2,10 @@
 
 import re
 
+import pytest
 from Lab import expect, wait
 
+pytestmark = pytest.mark.recovery
 DATA = "/var/lib/postgresql/15/main"
 SPACE = "/var/lib/postgresql/space"
 STOP = f"systemctl stop pgbastion; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D {DATA} stop || true"

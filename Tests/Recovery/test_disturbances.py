@@ -11,15 +11,18 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from functools import partial
 
+import pytest
 from disturbances import DISTURBANCES
-from Lab import Failure, expect, short, wait
+from Lab import Failure, expect, wait
 from Lab.clients import superuser_session
+from Lab.marks import needs_old_program, short
 from Lab.volumes import MachineWithVolume
 from Lab.wire import Session, SQLError
 from test_clients import VIRTUAL_IP
-from test_upgrades import NEW, OLD_PROGRAM, expect_program, install_old_program
+from test_upgrades import NEW, expect_program, install_old_program
 
-ROUNDS = int(os.environ.get("DISTURBANCE_ROUNDS") or 20)
+pytestmark = [pytest.mark.disturbances, pytest.mark.alone]
+ROUNDS = int(os.environ.get("TIMES") or 20)
 # Seconds from the end of a disturbance to a commit in a new local session. `make test` shares its CPUs with a compiler and other labs.
 RESUME_LIMIT, SHARED_RESUME_LIMIT = 2, 10
 # A commit also waits for a replica, whose kernel repeats the SYN of its new connection after 1 s and then after 2 s.
@@ -155,11 +158,13 @@ def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False)
         expect(max(found) <= allowed, f"{name}: writes resumed after more than {allowed} s: {[round(delay, 2) for delay in found]}")
 
 
-def repeat(name, lab):
+@pytest.mark.parametrize("name", DISTURBANCES)
+def test_repeated(name, lab):
     ride_out(lab, cluster_with_clients(lab), name, ROUNDS)
 
 
-def virtual_ip_keeps_its_sessions(follows, lab):
+@pytest.mark.parametrize("follows", ["leader", "primary"])
+def test_virtual_ip_keeps_its_sessions(follows, lab):
     nodes = cluster_with_clients(lab, {"vip.address": f"{VIRTUAL_IP}/24", "vip.interface": "eth0", "vip.follows": follows})
     wait("a replica is the Raft leader", 60, lambda: any(node.status()["raft"]["is_leader"] for node in nodes[1:]))
     ride_out(lab, nodes, "all_links_8s", ROUNDS, has_virtual_ip=True)
@@ -230,7 +235,8 @@ def test_one_round_of_each_resource(lab):
     cut_off_primary(lab, nodes)
 
 
-def rolling_upgrade(lab):
+@needs_old_program
+def test_rolling_upgrade(lab):
     """An old daemon or guard may restart or replace the primary. That must lose no acknowledged row, and never leave two writers."""
     for machine in machines_with_volumes(lab):
         install_old_program(machine)
@@ -255,8 +261,3 @@ def rolling_upgrade(lab):
         for primary in primaries:
             disturb(primary)
     expect_program(nodes, NEW)
-
-
-GENERATED_TESTS = {name: partial(repeat, name) for name in DISTURBANCES}
-GENERATED_TESTS |= {f"virtual_ip_follows_{role}": partial(virtual_ip_keeps_its_sessions, role) for role in ("leader", "primary")}
-GENERATED_TESTS |= {"rolling_upgrade": rolling_upgrade} if OLD_PROGRAM else {}

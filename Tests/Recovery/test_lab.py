@@ -1,6 +1,10 @@
 """The lab itself: its closing checks notice what they are meant to notice."""
 
-from Lab import Failure, expect, short, wait
+import pytest
+from Lab import Failure, expect, wait
+from Lab.marks import short
+
+pytestmark = pytest.mark.recovery
 
 
 def fails(check, message):

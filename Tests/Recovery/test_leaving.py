@@ -1,8 +1,10 @@
 """docs/leaving-pgbastion.md, typed as it is printed."""
 
+import pytest
 from Lab import expect, wait
 from offsite_cluster import PGBACKREST, archiving_cluster, base_backup, destroy
 
+pytestmark = pytest.mark.recovery
 PAGE = "docs/leaving-pgbastion.md"
 
 

@@ -2,14 +2,17 @@
 
 import re
 
+import pytest
 from Lab import expect, pages, wait
 from Lab.clients import Client
 from Lab.commands import run
+from Lab.marks import needs_postgres
 from Lab.wire import Session
 from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, base_backup
 from Postgres import servers
 from runbook_runs import report
 
+pytestmark = [pytest.mark.major_upgrade, *needs_postgres(14, 18)]
 PAGE = "docs/major-upgrade.md"
 SPACE = "/var/lib/postgresql/space"
 SCHEMA = f"""

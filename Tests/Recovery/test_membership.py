@@ -2,10 +2,13 @@
 
 import time
 
+import pytest
 from hints import follow_hints
-from Lab import expect, short, wait
+from Lab import expect, wait
+from Lab.marks import short
 from test_sequences import SNAPSHOT_AGE
 
+pytestmark = pytest.mark.recovery
 CONFIGURATION = "/etc/pgbastion/pgbastion.yaml"
 
 

@@ -4,10 +4,13 @@ import json
 import os
 import time
 
-from Lab import expect, pages, short, wait
+import pytest
+from Lab import expect, pages, wait
+from Lab.marks import short
 from patroni_cluster import ACCESS_RULES, DATA, REPLICATION_PASSWORD, PatroniCluster, patroni_version
 from runbook_runs import KILL_LOOP, last_run, report
 
+pytestmark = [pytest.mark.migration, pytest.mark.alone]
 PAGE = "docs/migrating-from-patroni.md"
 RUNBOOK = "migrate-from-patroni"
 # Kills the runner as soon as a remote operation of $step has begun.
@@ -67,6 +70,7 @@ def step(node, name, refusal=None):
 
 
 @short
+@pytest.mark.runbooks
 def test_page(lab):
     cluster = start(lab)
     output = follow(lab, "Read the report") + migrate(lab) + finish(lab, cluster, "migration")

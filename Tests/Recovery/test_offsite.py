@@ -4,8 +4,12 @@ import json
 import shutil
 from pathlib import Path
 
-from Lab import expect, short, wait
+import pytest
+from Lab import SOURCE, expect, wait
+from Lab.commands import run
+from Lab.marks import needs, short
 
+pytestmark = pytest.mark.recovery
 CONFIGURATION = "/etc/pgbastion/pgbastion.yaml"
 KEEP_TWO = {f"backup.retention.keep_{span}": "0" for span in ("hourly", "daily", "weekly", "monthly")} | {
     "backup.retention.keep_last": "2",
@@ -37,13 +41,18 @@ def sftp_server(lab, node):
     return vault
 
 
+MINIO = Path(shutil.which("minio") or SOURCE / ".build/minio/bin/minio")
+
+
+def download_minio():
+    if not MINIO.exists():
+        run("micromamba", "create", "-qy", "-p", MINIO.parents[1], "--override-channels", "-c", "conda-forge", "minio-server", timeout=900)
+
+
 def s3_server(lab, tls=False):
-    """MinIO with the bucket `backups`: the program in PATH, else conda-forge's, which stays in .build/minio."""
-    prefix = Path(__file__).resolve().parents[2] / ".build" / "minio"
-    program = Path(shutil.which("minio") or prefix / "bin" / "minio")
-    expect(program.exists(), "MinIO is not installed: `make test-recovery` installs it")
+    """MinIO with the bucket `backups`."""
     vault = lab.machine("vault")
-    shutil.copy(program, vault.path("/usr/local/bin/minio"))
+    shutil.copy(MINIO, vault.path("/usr/local/bin/minio"))
     if tls:
         vault.run(
             "mkdir -p /root/.minio/certs && cd /root/.minio/certs && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=vault"
@@ -96,6 +105,7 @@ def test_sftp_failures_are_reported_and_delete_nothing(lab):
     expect(":" not in node.run("ls /root") and "pgbastion-backup" not in node.run("ls /tmp"), "a directory was left behind")
 
 
+@needs(download_minio)
 def test_encrypted_s3_backups_need_the_private_key_only_to_be_opened(lab):
     vault = s3_server(lab)
     url = f"s3://backups/pg?endpoint=http://{vault.address}:9000"

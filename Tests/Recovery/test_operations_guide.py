@@ -1,7 +1,10 @@
 """Every code block of docs/operations-guide.md, typed as it is printed."""
 
-from Lab import expect, pages, short
+import pytest
+from Lab import expect, pages
+from Lab.marks import short
 
+pytestmark = pytest.mark.recovery
 PAGE = "docs/operations-guide.md"
 
 

@@ -3,8 +3,11 @@
 import re
 import time
 
+import pytest
 from Lab import expect, wait
 from offsite_cluster import CONFIGURATION, PAGE, archive_wal, archiving_cluster, destroy
+
+pytestmark = pytest.mark.recovery
 
 
 def follow_runbook(lab, machine, arguments, confirm):

@@ -1,6 +1,9 @@
 """Restarting the primary's daemon never restarts its server."""
 
+import pytest
 from Lab import expect, wait
+
+pytestmark = pytest.mark.recovery
 
 
 def test_daemon_stops_while_a_switchover_settles(lab):

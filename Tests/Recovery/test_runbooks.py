@@ -2,11 +2,14 @@
 
 import time
 
-from Lab import expect, short, wait
+import pytest
+from Lab import expect, wait
+from Lab.marks import short
 from offsite_cluster import CONFIGURATION, PGBACKREST, archive_wal, archiving_cluster, destroy
 from runbook_runs import last_run, report, run_attended, run_unattended, run_until_held
 from test_procedures import lose_majority, lose_state, point_in_time_recovery
 
+pytestmark = [pytest.mark.recovery, pytest.mark.runbooks]
 HBA = "/var/lib/postgresql/15/main/pg_hba.conf"
 SECRETS = "/var/lib/pgbastion/postgresql/secrets.json"
 
@@ -186,11 +189,10 @@ def restore_complete_loss(lab, kills):
     lab.wait_healthy(nodes)
 
 
-GENERATED_TESTS = {
-    procedure.__name__ + ("_killed" if kills else ""): lambda lab, procedure=procedure, kills=kills: procedure(lab, kills)
-    for procedure in (recover_lost_quorum, restore_complete_loss)
-    for kills in (False, True)
-}
+@pytest.mark.parametrize("kills", [False, True], ids=["undisturbed", "killed"])
+@pytest.mark.parametrize("procedure", [recover_lost_quorum, restore_complete_loss])
+def test_unattended(lab, procedure, kills):
+    procedure(lab, kills)
 
 
 @short

@@ -1,15 +1,18 @@
 """Seeded sequences of power cuts, wipes and reverts under writes; afterwards the product's own hints must restore the cluster.
 
-SEQUENCES is the number of seeds (default: 100); SEED selects one.
+SEED selects other seeds than 1 to 100.
 """
 
-import os
 import time
 from functools import partial
 
+import pytest
 from hints import follow_hints
-from Lab import Failure, short, wait
+from Lab import Failure, wait
+from Lab.marks import numbers, short
 from sequences import draw
+
+pytestmark = pytest.mark.recovery
 
 # Nodes record each other's progress every 3 s; a younger snapshot is not promised to be noticed.
 SNAPSHOT_AGE = 4
@@ -51,7 +54,8 @@ def is_half_rewound(node):
     return is_unfinished and "pg_rewind: error: unexpected result while fetching remote files" in node.journal("--unit=pgbastion")
 
 
-def run_sequence(seed, lab):
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=[short] * (seed in SHORT_SEEDS)) for seed in numbers("SEED", range(1, 101))])
+def test_fault_sequence(seed, lab):
     sequence = draw(seed)
     lab.log(str(sequence))
     try:
@@ -82,14 +86,4 @@ def run_sequence(seed, lab):
         lab.write()
         lab.check()
     except Failure as failure:
-        raise Failure(f"{failure}\n{sequence}\nagain: make test-recovery SEED={seed}") from failure
-
-
-def generate():
-    seeds = [int(os.environ["SEED"])] if os.environ.get("SEED") else range(1, int(os.environ.get("SEQUENCES", "100")) + 1)
-    for seed in seeds:
-        test = partial(run_sequence, seed)
-        yield f"seed_{seed}", short(test) if seed in SHORT_SEEDS else test
-
-
-GENERATED_TESTS = dict(generate())
+        raise Failure(f"{failure}\n{sequence}\nagain: make test-recovery K=fault_sequence SEED={seed}") from failure

@@ -1,13 +1,14 @@
 """The upgrade runbooks under write load. They need the program of release d4b8510 in OLD_PROGRAM, which may be packed with xz."""
 
 import lzma
-import os
 from pathlib import Path
 
+import pytest
 from Lab import expect, wait
+from Lab.marks import OLD_PROGRAM, needs_old_program
 from runbook_runs import report, run_unattended
 
-OLD_PROGRAM = os.environ.get("OLD_PROGRAM", "")
+pytestmark = [pytest.mark.upgrade, pytest.mark.runbooks, needs_old_program]
 PACKAGE = "/root/pgbastion.deb"
 NEW, OLD = "/root/new", "/root/old"
 OLD_VERSION = "1.1.0"
@@ -40,7 +41,7 @@ def expect_program(nodes, program):
         node.run(f"cmp {program} /proc/$(systemctl show --property=MainPID --value pgbastion)/exe")
 
 
-def upgrade_and_roll_back(lab):
+def test_upgrade_and_roll_back(lab):
     nodes, version = old_cluster(lab)
     operator, before = nodes[1], servers(nodes)
     checksum = operator.run(f"sha256sum {PACKAGE}").split()[0]
@@ -66,7 +67,7 @@ def upgrade_and_roll_back(lab):
     expect(servers(nodes) == before, "a server was restarted or changed its role")
 
 
-def replace_containers(lab):
+def test_replace_containers(lab):
     """A machine stands for the container: it is shut down, gets the new program, and boots with the same volumes."""
     nodes, version = old_cluster(lab)
     operator = lab.machine("operator", watched=False)
@@ -94,6 +95,3 @@ def replace_containers(lab):
     expect(report(operator, "container-upgrade") == 3, "not every container was replaced")
     expect_program(nodes, NEW)
     expect(lab.primary() is nodes[1], "node2 is not the primary")
-
-
-GENERATED_TESTS = {test.__name__: test for test in (upgrade_and_roll_back, replace_containers)} if OLD_PROGRAM else {}

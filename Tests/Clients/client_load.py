@@ -10,15 +10,13 @@ import re
 import shutil
 import signal
 import subprocess
-import threading
-import time
 from pathlib import Path
 
-from cluster import Failure, wait
-from deployment import PASSWORD, expect
-from Lab.wire import SQLError
+from deployment import PASSWORD
+from Lab import SOURCE, Failure, expect
+from Lab.clients import Ledger, Writer
+from Lab.loopback import wait
 
-ROOT = Path(__file__).resolve().parents[2]
 # Their rows in the table of docs/clients.md.
 LIBPQ = "libpq, psql, psycopg"
 ROWS = {"pgbench": LIBPQ, "psycopg": LIBPQ, "asyncpg": "asyncpg", "pgjdbc": "pgjdbc", "node-postgres": "node-postgres"}
@@ -41,7 +39,7 @@ class Drivers:
     def __init__(self, directory, programs, is_short):
         self.directory, self.programs = directory / "drivers", programs
         self.names = ["pgbench", "psycopg", "asyncpg"] + ([] if is_short else ["pgjdbc", "node-postgres"])
-        self.page = (ROOT / "docs/clients.md").read_text()
+        self.page = (SOURCE / "docs/clients.md").read_text()
 
     def install(self):
         shutil.copytree(Path(__file__).with_name("drivers"), self.directory)
@@ -71,7 +69,7 @@ class Drivers:
 
 def node_modules():
     """Debian's node-postgres, unpacked rather than installed: its dependencies conflict with a Node.js that is not Debian's."""
-    directory = ROOT / ".build/clients/node"
+    directory = SOURCE / ".build/clients/node"
     if not (directory / "complete").exists():
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)
@@ -133,42 +131,24 @@ class Pgbench(DriverProcess):
         return [(self.first + client, number) for client, count in counts.items() for number in range(1, count + 1)]
 
 
-class Probe(threading.Thread):
-    """A writer with short transactions that records when each was acknowledged."""
+class Probe:
+    """The lab's writer in the place of a driver."""
 
-    def __init__(self, writer, connect, reconnects):
-        super().__init__(name="reconnecting client" if reconnects else "probe", daemon=True)
-        self.writer, self.connect, self.reconnects = writer, connect, reconnects
-        self.times, self.failures, self.stopping = {}, [], threading.Event()
-        self.start()
-
-    def run(self):
-        connection, number = None, 0
-        while not self.stopping.wait(0.05 if self.reconnects else 0.02):
-            number += 1
-            try:
-                connection = connection or self.connect()
-                connection.value(f"INSERT INTO ledger (writer, number) VALUES ({self.writer}, {number})")
-                self.times[number] = time.monotonic()
-            except (OSError, SQLError) as error:
-                self.failures.append(str(error))
-            if connection and (self.reconnects or number not in self.times):
-                connection = connection.close()
-        if connection:
-            connection.close()
-
-    def request_stop(self):
-        self.stopping.set()
+    def __init__(self, number, connect, reconnects):
+        self.name, self.number = "reconnecting client" if reconnects else "probe", number
+        self.writer = Writer(Ledger("ledger", writer=number), connect, 0.05 if reconnects else 0.02, timeout=30, reconnects=reconnects)
+        self.request_stop = self.join = self.writer.stop
+        self.writer.start()
 
     def acknowledged(self):
-        return [(self.writer, number) for number in self.times]
+        return [(self.number, row) for row in self.writer.times]
 
     def errors(self):
-        return list(self.failures)
+        return list(self.writer.errors)
 
     def longest_pause(self, began, ended):
         """The longest time between two acknowledgements, among the intervals that overlap this period."""
-        times = list(self.times.values())
+        times = list(self.writer.times.values())
         return max(later - earlier for earlier, later in zip(times, times[1:], strict=False) if later > began and earlier < ended)
 
 

@@ -1,20 +1,19 @@
-#!/usr/bin/env python3
-"""Tests what Patroni users rely on with real clusters on loopback: initial settings, hooks, and demotion to a standby cluster."""
+"""What Patroni users rely on, with real clusters on loopback: initial settings, hooks, and demotion to a standby cluster."""
 
-import itertools
 import json
 import os
 import pathlib
 import shutil
 import signal
 import subprocess
-import sys
-import threading
-import time
 
-sys.dont_write_bytecode = True
+import pytest
+from Lab import expect
+from Lab.clients import Ledger, Writer
+from Lab.loopback import LONG_LEASE, send, wait
+from Lab.wire import Session, SQLError
 
-from loopback import LoopbackCluster, Session, SQLError, expect, main, run_steps, send, wait  # noqa: E402
+pytestmark = [pytest.mark.loopback, pytest.mark.migration]
 
 
 def refused(node, words, status, text):
@@ -35,12 +34,6 @@ def configure(node, postgresql="", hooks=""):
     node.configuration.write_text(text + (f"hooks: {{{hooks}}}\n" if hooks else ""))
 
 
-def stop_daemon(node):
-    for process in node.processes("serve"):
-        send(process, signal.SIGTERM)
-    wait("the daemon ends", 30, lambda: not node.processes("serve"))
-
-
 def are_following(cluster):
     nodes = cluster.nodes[0].status().get("nodes") or []
     return len(nodes) == len(cluster.nodes) and all(node["state"] == "streaming" and node["standing"] == "ready" for node in nodes)
@@ -58,7 +51,7 @@ def pair(new_cluster, nodes, standby_nodes):
     configure(blue.nodes[0], "initdb: [--auth-host=trust], parameters: {wal_level: logical}")
     blue.start()
     source = blue.primary()
-    source.ask("CREATE TABLE acknowledged (id int PRIMARY KEY)")
+    source.ask("CREATE TABLE acknowledged (number int PRIMARY KEY)")
     green = new_cluster("green", standby_nodes, f"standby_cluster: {{host: 127.0.0.1, port: {source.port}, slot: green}}\n")
     (green.nodes[0].state / "postgresql").mkdir()
     shutil.copy(source.state / "postgresql" / "secrets.json", green.nodes[0].state / "postgresql")
@@ -69,26 +62,20 @@ def pair(new_cluster, nodes, standby_nodes):
     return blue, green
 
 
-class Writer(threading.Thread):
-    """Inserts into one server for as long as it takes writes, and remembers what was acknowledged."""
+def start_writer(ledger, node):
+    """Inserts into one server, in one session, for as long as that takes writes."""
+    sessions = [Session(node.socket, user="postgres")]
 
-    numbers = itertools.count(1)
+    def connect():
+        if sessions:
+            return sessions.pop()
+        writer.is_over = True
+        raise ConnectionError("its session has ended")
 
-    def __init__(self, node):
-        super().__init__(daemon=True)
-        self.session = Session(str(node.run / f".s.PGSQL.{node.port}"), user="postgres")
-        self.acknowledged = set()
-
-    def run(self):
-        try:
-            while True:
-                number = next(self.numbers)
-                # A commit whose wait for the replica was cut short comes with a warning.
-                if not self.session.query(f"INSERT INTO acknowledged VALUES ({number})", within=30)[1]:
-                    self.acknowledged.add(number)
-                time.sleep(0.005)
-        except (OSError, SQLError):
-            self.session.close()
+    writer = Writer(ledger, connect, pause=0.005, timeout=30)
+    writer.start()
+    writer.wait_for_rows(50, timeout=30)
+    return writer
 
 
 def founding(new_cluster):
@@ -112,7 +99,7 @@ test -e {cluster.directory}/succeed""")
     node.start()
     wait("status names the failed hook", 90, lambda: "hooks.post_init failed" in json.dumps(node.status()))
     expect(not list(node.home.glob("data*")) and not node.status().get("primary"), "a failed post_init left data or a primary")
-    stop_daemon(node)
+    node.stop_daemon()
     runs.unlink()
     (cluster.directory / "succeed").touch()
     node.start()
@@ -139,7 +126,7 @@ test -e {cluster.directory}/succeed""")
     wait("the local parameter is reloaded", 30, lambda: node.ask("SHOW work_mem") == "7MB")
     wait("the unknown one is logged", 30, lambda: "local_parameters.wrok_mem" in node.log.read_text())
     node.pgbastion("pgconfig", "unset", "work_mem", "--yes")
-    stop_daemon(node)
+    node.stop_daemon()
     node.start()
     wait("the daemon is back", 60, cluster.is_whole)
     expect("work_mem" not in node.pgbastion("pgconfig", "get").stdout, "the initial parameters were applied again")
@@ -216,23 +203,21 @@ def swap(new_cluster):
     refused(green.nodes[0], f"standby demote 127.0.0.1:{replica.port} --dry-run", 3, "standby_cluster")
     refused(primary, f"standby demote {address} --dry-run", 0, "ok    upstream.caught_up")
 
-    acknowledged = set()
+    ledger = Ledger("acknowledged")
+    acknowledged = ledger.acknowledged
     for old, new in (blue, green), (green, blue):
-        writer = Writer(old.primary())
-        writer.start()
-        wait("rows are written", 30, lambda writer=writer: len(writer.acknowledged) > 50)
+        writer = start_writer(ledger, old.primary())
         words = f"standby demote 127.0.0.1:{new.nodes[1].port} --slot {old.name} --confirm {old.name}"
         refused(old.nodes[1], words, 0, "which has all its WAL")
         writer.join(30)
         expect(not writer.is_alive(), "the demoted cluster still takes writes")
-        acknowledged |= writer.acknowledged
         refused(old.nodes[0], words, 0, "already")
         wait("no server is writable", 60, lambda: all(node.ask("SELECT pg_is_in_recovery()") == "t" for node in blue.nodes + green.nodes))
         wait("the proxy names the upstream", 10, lambda old=old: is_refused_as_standby(old.nodes[0]))
 
         new.nodes[0].pgbastion("standby", "promote", "--confirm", new.name)
         wait("the promoted cluster is whole", 90, new.is_whole)
-        marker = next(Writer.numbers)
+        marker = next(ledger.numbers)
         new.primary().ask(f"INSERT INTO acknowledged VALUES ({marker})")
         acknowledged.add(marker)
         for node in blue.nodes + green.nodes:
@@ -249,7 +234,7 @@ def swap(new_cluster):
     expect(green.nodes[0].status()["standby_of"] == f"127.0.0.1:{blue.nodes[1].port}", "the upstream has changed")
     blue.nodes[0].pgbastion("switchover", "--yes")
     wait("the twice promoted cluster switches over", 90, blue.is_whole)
-    marker = next(Writer.numbers)
+    marker = next(ledger.numbers)
     blue.primary().ask(f"INSERT INTO acknowledged VALUES ({marker})")
     wait("the standby cluster follows the switchover", 60, lambda: all(has_row(node, marker) for node in green.nodes))
 
@@ -259,9 +244,8 @@ def interrupted(new_cluster):
     blue, green = pair(new_cluster, 3, 1)
     primary, new = blue.primary(), green.nodes[0]
     demote = f"standby demote 127.0.0.1:{new.port} --confirm blue"
-    writer = Writer(primary)
-    writer.start()
-    wait("rows are written", 30, lambda: len(writer.acknowledged) > 50)
+    ledger = Ledger("acknowledged")
+    writer = start_writer(ledger, primary)
     # Without the last record at the upstream, the demotion stays in its phase.
     receiver = int(new.ask("SELECT pid FROM pg_stat_wal_receiver"))
     send(receiver, signal.SIGSTOP)
@@ -280,16 +264,16 @@ def interrupted(new_cluster):
     writer.join(30)
     expect(not primary.status().get("standby_of"), "the cluster was demoted without a confirmation")
 
-    wait("the standby has caught up", 60, lambda: has_row(new, max(writer.acknowledged)))
+    wait("the standby has caught up", 60, lambda: has_row(new, max(ledger.acknowledged)))
     refused(primary, demote, 0, "which has all its WAL")
     new.pgbastion("standby", "promote", "--confirm", "green")
     new.ask("INSERT INTO acknowledged VALUES (0)")
     for node in [new, *blue.nodes]:
-        wait(f"every acknowledged row on {node.cluster.name} {node.name}", 60, lambda node=node: has_rows(node, writer.acknowledged | {0}))
+        wait(f"every acknowledged row on {node.cluster.name} {node.name}", 60, lambda node=node: has_rows(node, ledger.acknowledged | {0}))
 
 
 def has_rows(node, numbers):
-    return numbers <= set(map(int, node.column("SELECT id FROM acknowledged")))
+    return numbers <= set(map(int, node.column("SELECT number FROM acknowledged")))
 
 
 def is_refused_as_standby(node):
@@ -301,7 +285,7 @@ def is_refused_as_standby(node):
 
 
 def has_row(node, number):
-    return node.ask(f"SELECT count(*) FROM acknowledged WHERE id = {number}") == "1"
+    return node.ask(f"SELECT count(*) FROM acknowledged WHERE number = {number}") == "1"
 
 
 def failback(new_cluster):
@@ -354,25 +338,6 @@ def failback(new_cluster):
     expect(list(new.home.glob("data.quarantine-*")), "the diverged data was not kept")
 
 
-PARTS = {part.__name__.replace("_", "-"): part for part in (founding, settings, promotion_hook, swap, interrupted, failback)}
-
-
-def run_part(part, directory, programs):
-    """Calls `part(new_cluster)`. Its clusters have a directory of their own, and end with it."""
-    home, clusters = directory / part.__name__, []
-    home.mkdir()
-    (home / "pgbastion").symlink_to(directory / "pgbastion")
-
-    def new_cluster(name, nodes, extra=""):
-        clusters.append(LoopbackCluster(name, home, programs, nodes, extra))
-        return clusters[-1]
-
-    try:
-        return run_steps(clusters, [part], new_cluster)
-    finally:
-        shutil.rmtree(home, ignore_errors=True)
-
-
 def protect_like_the_unit():
     """OOMScoreAdjust=-900, which needs CAP_SYS_RESOURCE."""
     try:
@@ -382,10 +347,8 @@ def protect_like_the_unit():
         print("the OOM scores are not checked: this process may not lower its own", flush=True)
 
 
-def test(directory, programs, _, names):
-    results = [run_part(PARTS[name], directory, programs) for name in names]
-    return all(results)
-
-
-if __name__ == "__main__":
-    sys.exit(main(__doc__, test, lambda _: protect_like_the_unit(), parts=list(PARTS)))
+@pytest.mark.parametrize("part", [founding, settings, promotion_hook, swap, interrupted, failback])
+def test_part(lab, part):
+    with lab.as_root():
+        protect_like_the_unit()
+    part(lambda name, size, extra="": lab.cluster(size, name, extra=LONG_LEASE + extra))

@@ -7,9 +7,10 @@ import socket
 import statistics
 import time
 
-from cluster import wait
-from deployment import USER, expect, self_signed_certificate
-from load import Load
+from deployment import USER, self_signed_certificate
+from Lab import expect
+from Lab.loopback import wait
+from client_load import Load
 
 # For each proxy; 102 in all.
 PGBENCH_CLIENTS, SHORT_PGBENCH_CLIENTS = 34, 4

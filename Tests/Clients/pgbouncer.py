@@ -4,17 +4,18 @@ import contextlib
 import re
 import subprocess
 
-from cluster import Failure, free_ports, wait
-from deployment import DATABASE, PASSWORD, USER, expect, self_signed_certificate
-from load import DOCUMENTED_AUTHORITY, ROOT, Load
+from deployment import DATABASE, PASSWORD, USER, self_signed_certificate
+from Lab import SOURCE, Failure, expect
+from Lab.loopback import free_ports, wait
+from client_load import DOCUMENTED_AUTHORITY, Load
 from protocol import Connection, Refused
 
-PAGE = (ROOT / "docs/pgbouncer.md").read_text()
+PAGE = (SOURCE / "docs/pgbouncer.md").read_text()
 CLIENTS = 40
 
 
 def documented_configuration(deployment, options):
-    directory, port = deployment.directory / "pgbouncer", free_ports(1)
+    directory, port = deployment.directory / "pgbouncer", free_ports()
     certificate, _ = self_signed_certificate(directory)
     deployment.sql(code_block("sql", {}))
     (directory / "userlist.txt").write_text(code_block("text", {}))

@@ -1,14 +1,14 @@
-#!/usr/bin/env python3
-"""Tests `synchronous.node_count` and the tag `nostream` on a cluster of three real servers."""
+"""`synchronous.node_count` and the tag `nostream` on a cluster of three real servers."""
 
 import json
-import signal
-import sys
 
-sys.dont_write_bytecode = True
+import pytest
+from Lab import expect
+from Lab.loopback import LONG_LEASE, wait
+from Lab.wire import Session
+from patroni_users import request, switch_over
 
-from loopback import LoopbackCluster, Session, expect, main, request, run_steps, send, start, wait  # noqa: E402
-
+pytestmark = [pytest.mark.loopback, pytest.mark.migration]
 SLOTS = "SELECT slot_name FROM pg_replication_slots ORDER BY 1"
 WAITING = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
 
@@ -43,7 +43,7 @@ def strict_waits_for_two_after_a_failover(cluster):
     wait("another node serves", 90, lambda: cluster.primary() is not old)
     new = cluster.primary()
     expect(new.ask("SELECT count(*) FROM rows") == "1", "the acknowledged row is lost")
-    session = Session(str(new.run / f".s.PGSQL.{new.port}"), user="postgres", within=5)
+    session = Session(new.socket, user="postgres", within=5)
     try:
         wait("one replica streams", 60, lambda: new.ask("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "1")
         try:
@@ -64,14 +64,10 @@ def quorum_waits_for_those_that_are_left(cluster):
     cluster.edit("mode: strict", "mode: quorum", reload=False)
     # The mode is read at the start.
     for node in cluster.nodes:
-        (daemon,) = node.processes("serve")
-        send(daemon, signal.SIGTERM)
-        wait(f"the daemon of {node.name} exits", 30, lambda node=node: not node.processes("serve"))
-        node.start()
-        cluster.wait_until_healthy()
+        cluster.restart_daemon(node)
     wait("the mode is quorum", 30, lambda: cluster.primary().status()["synchronous"]["mode"] == "quorum")
     expect(cluster.primary() is not cluster.nodes[0], "a restart of the daemons changed the primary")
-    cluster.switch_over(cluster.nodes[0])
+    switch_over(cluster, cluster.nodes[0])
     wait_for_count(cluster, 2, degraded=False)
     cluster.nodes[0].ask("SELECT pg_create_physical_replication_slot('foreign_slot')")
     cluster.nodes[0].pgbastion("node", "tag", "node3", "nostream=true", "--yes")
@@ -128,19 +124,16 @@ def nostream_is_taken_back(cluster):
     primary, replica = cluster.primary(), cluster.nodes[2]
     primary.pgbastion("node", "tag", replica.name, "nostream-", "--yes")
     wait("node3 is synchronous again", 60, lambda: replica.name in primary.status()["synchronous"]["members"])
-    cluster.switch_over(replica)
+    switch_over(cluster, replica)
     expect(replica.ask("SELECT count(*) FROM rows") == "5", "rows are lost")
 
 
-def test(directory, programs, _):
-    cluster = LoopbackCluster("main", directory, programs, nodes=3, extra="synchronous: {mode: strict, node_count: 2}\n")
+def test_replicas(lab):
+    cluster = lab.cluster(extra=LONG_LEASE + "synchronous: {mode: strict, node_count: 2}\n")
     cluster.edit("api: {", "api: {patroni_compatibility: true, ", reload=False)
+    cluster.start()
     steps = [
-        start, strict_waits_for_two_after_a_failover, quorum_waits_for_those_that_are_left, nostream_needs_an_archive,
+        strict_waits_for_two_after_a_failover, quorum_waits_for_those_that_are_left, nostream_needs_an_archive,
         nostream_replays_the_archive, nostream_follows_a_failover_and_is_cloned, nostream_is_taken_back,
     ]
-    return run_steps([cluster], steps, cluster)
-
-
-if __name__ == "__main__":
-    sys.exit(main(__doc__, test))
+    lab.run_steps(steps, cluster)

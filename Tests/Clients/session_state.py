@@ -6,8 +6,9 @@ import signal
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Failure, send, wait
-from deployment import PASSWORD, USER, expect
+from deployment import PASSWORD, USER
+from Lab import Failure, expect
+from Lab.loopback import send, wait
 from Lab.wire import SQLError
 
 MOVES, ENDS, EITHER = "moves", "ends", "moves or ends"

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""Runs every check of check_patroni, with a good and a bad result, and HAProxy with a configuration for Patroni against pgbastion.
-
-Needs Debian's haproxy and python3-venv; check_patroni comes from PyPI.
-"""
+"""Every check of check_patroni, with a good and a bad result, and HAProxy with a configuration for Patroni against pgbastion."""
 
 import csv
 import json
@@ -10,12 +6,16 @@ import os
 import shutil
 import socket
 import subprocess
-import sys
 
-sys.dont_write_bytecode = True
+import pytest
+from Lab import SOURCE, expect
+from Lab.commands import run
+from Lab.loopback import LONG_LEASE, free_ports, wait
+from Lab.marks import needs
+from patroni_users import request, switch_over
 
-from loopback import LoopbackCluster, expect, free_ports, main, request, run_steps, start, wait  # noqa: E402
-
+pytestmark = [pytest.mark.loopback, pytest.mark.migration]
+VENV = SOURCE / ".build/check-patroni"
 CHECK_PATRONI = "check_patroni==2.2.0"
 OK, WARNING, CRITICAL = 0, 1, 2
 HAPROXY = shutil.which("haproxy", path=os.defpath + ":/usr/sbin:/usr/local/sbin")
@@ -37,20 +37,18 @@ POOLS = {
 }
 
 
-def install(tools):
-    expect(HAPROXY, "haproxy is not installed")
-    subprocess.run(["/usr/bin/python3", "-m", "venv", tools / "venv"], check=True, timeout=300)
-    subprocess.run([tools / "venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", CHECK_PATRONI], check=True, timeout=300)
-    subprocess.run(["chmod", "-R", "a+rX", tools], check=True)
+def install():
+    run("/usr/bin/python3", "-m", "venv", VENV)
+    run(VENV / "bin/pip", "install", "--quiet", "--disable-pip-version-check", CHECK_PATRONI, timeout=300)
 
 
 class Clients:
     """check_patroni and one HAProxy. A server is named by its number: 1 to 3, and 4 for the standby cluster's only node."""
 
-    def __init__(self, directory, tools, nodes):
-        self.directory, self.program, self.nodes = directory, tools / "venv/bin/check_patroni", nodes
+    def __init__(self, directory, nodes):
+        self.directory, self.program, self.nodes = directory, VENV / "bin/check_patroni", nodes
         self.results = {}
-        self.socket, self.first_port = directory / "haproxy.sock", free_ports(len(POOLS))
+        self.socket, self.first_port = directory / "haproxy.sock", free_ports()
         lines = ["global", f" stats socket {self.socket}", " maxconn 100", "defaults", " mode tcp"]
         lines += [f" timeout {name} 10s" for name in ("client", "server", "connect", "check")]
         for offset, (name, check) in enumerate(POOLS.items()):
@@ -59,11 +57,7 @@ class Clients:
             lines += [f" server {number} 127.0.0.1:{node.port} check port {node.api}" for number, node in enumerate(nodes, 1)]
         (directory / "haproxy.cfg").write_text("\n".join([*lines, ""]))
         with open(directory / "haproxy.log", "w") as log:
-            self.haproxy = subprocess.Popen([HAPROXY, "-db", "-f", directory / "haproxy.cfg"], stdout=log, stderr=log)
-
-    def stop(self):
-        self.haproxy.terminate()
-        self.haproxy.wait(timeout=10)
+            subprocess.Popen([HAPROXY, "-db", "-f", directory / "haproxy.cfg"], stdout=log, stderr=log)
 
     def check(self, expected, number, name, *options):
         """Returns when the check has the expected result: reports take a moment to reach every node."""
@@ -164,7 +158,7 @@ def settings_and_plans(cluster, clients):
 def switchover(cluster, clients):
     timeline = document(cluster.nodes[0], "/patroni")["timeline"]
     clients.check(OK, 1, "node_tl_has_changed", "--timeline", timeline)
-    cluster.switch_over(cluster.nodes[1])
+    switch_over(cluster, cluster.nodes[1])
     clients.pools(primary="2", replicas="13", east="")
     clients.check(CRITICAL, 1, "node_tl_has_changed", "--timeline", timeline)
     last = document(cluster.nodes[0], "/history")[-1]
@@ -220,23 +214,18 @@ def every_check_ran(_, clients):
     expect(names and not incomplete, f"not seen with both results: {incomplete}")
 
 
-def test(directory, programs, tools):
-    cluster = LoopbackCluster("main", directory, programs, nodes=3, extra="synchronous: {named_standbys: false}\n")
-    standby = LoopbackCluster("standby", directory, programs, nodes=1)
+@needs(install)
+def test_check_patroni_and_haproxy(lab):
+    cluster = lab.cluster(extra=LONG_LEASE + "synchronous: {named_standbys: false}\n")
+    standby = lab.cluster(1, "standby", extra=LONG_LEASE)
     for each in (cluster, standby):
         each.edit("api: {", "api: {patroni_compatibility: true, ", reload=False)
     for node, site in zip(cluster.nodes[1:], ("east", "west"), strict=True):
         cluster.edit("node: {", f"node: {{tags: {{custom: {{dc: {site}}}}}, ", nodes=[node], reload=False)
-    clients = Clients(directory, tools, cluster.nodes + standby.nodes)
+    clients = Clients(lab.directory, cluster.nodes + standby.nodes)
+    cluster.start()
     steps = [
-        start, quorum_commit, named_standby, lagging_replica, settings_and_plans, switchover, standby_cluster, outages,
+        quorum_commit, named_standby, lagging_replica, settings_and_plans, switchover, standby_cluster, outages,
         without_compatibility, every_check_ran,
     ]
-    try:
-        return run_steps([cluster, standby], steps, cluster, clients)
-    finally:
-        clients.stop()
-
-
-if __name__ == "__main__":
-    sys.exit(main(__doc__, test, install))
+    lab.run_steps(steps, cluster, clients)

@@ -2,8 +2,9 @@
 
 import contextlib
 
-from cluster import wait
-from deployment import DATABASE, DEFAULT_RULES, PASSWORD, USER, expect, run, self_signed_certificate
+from deployment import DATABASE, DEFAULT_RULES, PASSWORD, USER, run, self_signed_certificate
+from Lab import expect
+from Lab.loopback import wait
 from protocol import Connection
 
 

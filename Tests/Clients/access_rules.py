@@ -6,8 +6,9 @@ import dataclasses
 import os
 import random
 
-from cluster import Failure, free_ports, wait
-from deployment import DATABASE, DEFAULT_RULES, PASSWORD, USER, as_superuser, expect, run, self_signed_certificate
+from deployment import DATABASE, DEFAULT_RULES, PASSWORD, USER, run, self_signed_certificate
+from Lab import Failure, expect
+from Lab.loopback import free_ports, query, wait
 from protocol import Connection, Refused, proxy_header
 
 ADMITTED = "admitted"
@@ -73,7 +74,7 @@ class ReferenceServer:
     """A plain PostgreSQL with TLS, which clients reach directly."""
 
     def __init__(self, directory, programs):
-        self.programs, self.data, self.port = programs, directory / "data", free_ports(1)
+        self.programs, self.data, self.port = programs, directory / "data", free_ports()
         self.certificate, key = self_signed_certificate(directory)
         self.socket = directory / f".s.PGSQL.{self.port}"
         run(programs / "initdb", "-D", self.data, "-U", "postgres", "--auth=trust", "--no-sync", "--locale=C")
@@ -90,7 +91,7 @@ class ReferenceServer:
         run(self.programs / "pg_ctl", "-D", self.data, "-m", "immediate", "stop")
 
     def sql(self, *statements):
-        return as_superuser(self.socket, statements)
+        return query(str(self.socket), *statements, within=30)
 
     def set_rules(self, rules):
         (self.data / "pg_hba.conf").write_text("\n".join(["local all all trust", *rules, ""]))

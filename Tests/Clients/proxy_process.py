@@ -3,8 +3,8 @@
 import contextlib
 import signal
 
-from cluster import send, wait
-from deployment import expect
+from Lab import expect
+from Lab.loopback import send, wait
 from protocol import Refused
 
 

@@ -1,31 +1,27 @@
-#!/usr/bin/env -S python3 -B
-"""major_upgrade.py PROGRAM OLD:NEW...: major upgrades of a three-node cluster under write load.
+"""Major upgrades of a three-node cluster under write load.
 
-Parts: `upgrade` runs the commands of docs/major-upgrade.md, and compares the pause with a bare pg_upgrade; `rollback` goes back before
-and after the promotion; `kills` kills a node or a daemon in each phase; `manual` accepts a pg_upgrade that was run by hand; `runbook`
-runs the shipped runbook; `clone` uses --mode clone on XFS (root, xfsprogs). Only `upgrade` uses --megabytes. As root, the servers run as
-user postgres, and see a private /etc/postgresql.
+`upgrade` runs the commands of docs/major-upgrade.md, and compares the pause with a bare pg_upgrade; `rollback` goes back before and after
+the promotion; `kills` kills a node or a daemon in each phase; `manual` accepts a pg_upgrade that was run by hand; `runbook` runs the
+shipped runbook; `clone` uses --mode clone on XFS.
 """
 
-import argparse
-import ctypes
 import os
-import pathlib
 import re
 import shutil
 import signal
 import subprocess
-import sys
-import tempfile
 import time
-import traceback
 
-import servers
-from cluster import Failure, send, wait
-from upgrade_cluster import DEBIAN, UpgradeCluster, Writer, expect, run, sql
-from versions import become
+import pytest
+from Lab import SOURCE, expect
+from Lab.clients import longest_pause
+from Lab.commands import run
+from Lab.loopback import DEBIAN, LONG_LEASE, wait
+from Lab.marks import loopback, needs_postgres, short
+from Postgres.upgrade_cluster import UpgradeCluster, sql
 
-PAGE = (servers.ROOT / "docs" / "major-upgrade.md").read_text()
+pytestmark = [loopback, pytest.mark.major_upgrade]
+PAGE = (SOURCE / "docs" / "major-upgrade.md").read_text()
 PHASES = ["prepare", "hold", "stop", "convert", "replicas", "promote", "analyze", "upgraded"]
 # The phase, and who is killed in it: the primary's or a replica's machine or daemon, or the Raft leader's daemon. A lost
 # machine returns only after the upgrade has ended.
@@ -34,7 +30,6 @@ KILLS = [
     "replicas:replica", "replicas:primary", "replicas:replica-daemon", "promote:primary", "analyze:primary", "undo:primary",
     "convert:primary-lost"]
 ALLOWED_OVERHEAD_SECONDS = 10
-CLONE_NEWNS = 0x20000
 
 
 def run_page(cluster, heading):
@@ -45,7 +40,6 @@ def run_page(cluster, heading):
     environment = os.environ | {
         "PATH": f"{cluster.program.parent}:{os.environ['PATH']}", "PGBASTION_CONFIG": str(cluster.nodes[0].configuration)}
     script = re.sub(r"(?<=to[ =])18\b", str(cluster.new_version), "".join(blocks))
-    # The program finds ./runbooks, as it would the installed ones.
     done = subprocess.run(
         ["bash", "-e", "-c", script], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         env=environment, timeout=900, cwd=cluster.program.parent)
@@ -67,12 +61,12 @@ def bare_seconds(cluster):
     """pg_upgrade --link of a copy, from the stopped server to the end of the program."""
     node, home = cluster.nodes[0], cluster.directory / "bare"
     home.mkdir()
-    run(cluster.programs, "pg_basebackup", "-h", "127.0.0.1", "-p", str(node.port), "-U", "postgres", "-c", "fast", "-D", home / "old",
+    cluster.run("pg_basebackup", "-h", "127.0.0.1", "-p", str(node.port), "-U", "postgres", "-c", "fast", "-D", home / "old",
         "-T", f"{node.home}/tablespace={home}/tablespace")
     (home / "old" / "postgresql.conf").write_text(f"listen_addresses = ''\nunix_socket_directories = '{home}'\n")
     (home / "old" / "pg_hba.conf").write_text("local all all trust\n")
-    run(cluster.programs, "pg_ctl", "-D", home / "old", "-l", home / "log", "-w", "-t", "300", "start")
-    run(cluster.programs, "pg_ctl", "-D", home / "old", "-w", "-t", "300", "stop")
+    cluster.run("pg_ctl", "-D", home / "old", "-l", home / "log", "-w", "-t", "300", "start")
+    cluster.run("pg_ctl", "-D", home / "old", "-w", "-t", "300", "stop")
     initialize(cluster, home / "new")
     began = time.monotonic()
     link(cluster, home / "old", home / "new")
@@ -82,15 +76,15 @@ def bare_seconds(cluster):
 
 
 def link(cluster, old, new):
-    run(cluster.new_programs, "pg_upgrade", "--link", "-b", cluster.programs, "-d", old, "-D", new, "-U", "postgres", cwd=new.parent)
+    run(cluster.new_programs / "pg_upgrade", "--link", "-b", cluster.programs, "-d", old, "-D", new, "-U", "postgres", cwd=new.parent, timeout=900)
 
 
 def initialize(cluster, directory):
-    run(cluster.new_programs, "initdb", "-D", directory, "-U", "postgres", "--auth=trust", "-E", "UTF8", "--locale=C",
+    run(cluster.new_programs / "initdb", "-D", directory, "-U", "postgres", "--auth=trust", "-E", "UTF8", "--locale=C",
         *(["--no-data-checksums"] if cluster.new_version >= 18 else []))
 
 
-def upgrade(cluster, options):
+def upgrade(cluster, is_short):
     first, second, third = cluster.nodes
     first.pgbastion("pgconfig", "set", "work_mem=7MB", "--yes")
     first.pgbastion("token", "create", "deploy", "--role", "read", "--yes")
@@ -98,13 +92,13 @@ def upgrade(cluster, options):
     archive.mkdir()
     first.ask(f"ALTER SYSTEM SET archive_command = 'test ! -f {archive}/%f && cp %p {archive}/%f'")
     first.ask("SELECT pg_reload_conf()")
-    bare = None if options.short else bare_seconds(cluster)
+    bare = None if is_short else bare_seconds(cluster)
     inode = (second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino
-    writer = Writer(third)
+    writer = cluster.start_writer(third)
     run_page(cluster, "Check")
     run_page(cluster, "Upgrade")
-    writer.finish()
-    print(f"-- writes paused for {writer.longest_gap:.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "", flush=True)
+    cluster.finish(writer)
+    print(f"-- writes paused for {longest_pause([writer]):.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "", flush=True)
     expect(not writer.errors, f"the client got errors: {writer.errors[:3]}")
     cluster.verify(cluster.new_version, [first, second])
     expect((second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino == inode, "node2 has copied the table")
@@ -127,10 +121,10 @@ def upgrade(cluster, options):
     cluster.wait_until_whole(cluster.new_version)
     cluster.verify(cluster.new_version, [third])
     cluster.wait_until_clean()
-    expect(options.short or writer.longest_gap <= bare + ALLOWED_OVERHEAD_SECONDS, "writes paused for too long")
+    expect(is_short or longest_pause([writer]) <= bare + ALLOWED_OVERHEAD_SECONDS, "writes paused for too long")
 
 
-def rollback(cluster, _):
+def rollback(cluster):
     first, _, third = cluster.nodes
     sql(first, "INSERT INTO cache VALUES (1)")
     first.ask("ALTER SYSTEM SET vacuum_defer_cleanup_age = 1")
@@ -138,10 +132,10 @@ def rollback(cluster, _):
     first.ask("ALTER SYSTEM RESET vacuum_defer_cleanup_age")
     sql(first, "TRUNCATE cache")
 
-    writer = Writer(third)
+    writer = cluster.start_writer(third)
     done = start_upgrade(cluster, "--max-pause", "1s")
     expect(done.returncode == 1 and "clients have waited" in done.stderr, f"no automatic rollback: {done.stdout} {done.stderr}")
-    writer.finish()
+    cluster.finish(writer)
     restored(cluster)
 
     done = start_upgrade(cluster)
@@ -159,15 +153,15 @@ def restored(cluster):
     cluster.wait_until_clean()
 
 
-def kills(cluster, options):
-    for kill in options.kills:
+def kills(cluster):
+    for kill in KILLS:
         phase, target = kill.split(":")
         primary = cluster.primary()
         replica, kept = (node for node in cluster.nodes if node is not primary)
         leader = next(node for node in cluster.nodes if node.name == primary.status()["raft"]["leader_id"])
         victim = {"primary": primary, "replica": replica, "leader": leader}[target.split("-")[0]]
         observer = kept if victim is not kept else replica
-        former, writer = cluster.upgrade(observer).get("operation_id"), Writer(observer)
+        former, writer = cluster.upgrade(observer).get("operation_id"), cluster.start_writer(observer)
         done = start_upgrade(cluster, "--keep", kept.name, "--no-wait")
         expect(done.returncode == 0, done.stderr)
         awaited = PHASES[PHASES.index("replicas" if phase == "undo" else phase):]
@@ -183,9 +177,7 @@ def kills(cluster, options):
             wait("pg_upgrade has started a server", 60, lambda primary=primary: list(primary.home.glob("**/*upgrade-new/postmaster.pid")))
         reached = cluster.upgrade(observer).get("phase")
         if target.endswith("-daemon"):
-            for process in victim.processes("serve"):
-                send(process, signal.SIGKILL)
-            wait("the end of the daemon", 10, lambda victim=victim: not victim.processes("serve"))
+            victim.stop_daemon(signal.SIGKILL)
         else:
             victim.lose_power()
         if not target.endswith("-lost"):
@@ -195,14 +187,14 @@ def kills(cluster, options):
             victim.start()
         status = cluster.upgrade(observer)
         print(f"-- {target} ({victim.name}) killed in {reached}: {status['summary']}", flush=True)
-        writer.finish()
+        cluster.finish(writer)
         if status["phase"] == "upgraded":
             cluster.verify(cluster.new_version, [primary, replica])
             observer.pgbastion("postgres", "upgrade-rollback", "--discard-writes", "--confirm", "main")
         restored(cluster)
 
 
-def manual(cluster, _):
+def manual(cluster):
     first, second, third = cluster.nodes
     first.pgbastion("pgconfig", "set", "work_mem=7MB", "--yes")
     first.pgbastion("pause", "--yes")
@@ -222,14 +214,14 @@ def manual(cluster, _):
     expect(first.ask("SHOW work_mem") == "7MB" and third.postmaster() is None, "the settings or the way back are lost")
 
 
-def runbook(cluster, _):
+def runbook(cluster):
     run_page(cluster, "The runbook")
     cluster.verify(cluster.new_version, cluster.nodes[:2])
-    # For the table of `make runbooks`.
+    # For the table of `make test-runbooks`.
     print("runbook result: major-upgrade 0 succeeded", flush=True)
 
 
-def clone(cluster, _):
+def clone(cluster):
     """Also without a way back, and with the primary in a data directory that cannot be renamed."""
     first, second, _ = cluster.nodes
     first.pgbastion("switchover", "--to", "node2", "--yes")
@@ -246,80 +238,29 @@ def clone(cluster, _):
     cluster.wait_until_clean()
 
 
-PARTS = {part.__name__: part for part in (upgrade, rollback, kills, manual, runbook, clone)}
+def create(lab, old, new, megabytes=2, uses_debian_layout=True, has_reflinks=False):
+    lab.use_disk(has_reflinks)
+    cluster = lab.cluster(version=old, extra=f"{LONG_LEASE}backup: {{dir: {lab.directory}/backups}}\n", kind=UpgradeCluster)
+    cluster.create(old, new, megabytes, uses_debian_layout)
+    return cluster
 
 
-def hide_debian_directory():
-    """In a mount namespace of this process."""
-    if os.geteuid() != 0 or not DEBIAN.is_dir() or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
-        return False
-    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0755", "none", DEBIAN], check=True)
-    shutil.chown(DEBIAN, "postgres", "postgres")
-    return True
+def pair(old, new, *marks):
+    return pytest.param(old, new, marks=[*needs_postgres(old, new), *marks])
 
 
-def mount_reflink_disk():
-    """Its image has no name, so it ends with the mount namespace."""
-    place = DEBIAN / "reflinks"
-    place.mkdir()
-    with tempfile.NamedTemporaryFile() as image:
-        image.truncate(8 << 30)
-        subprocess.run(["mkfs.xfs", "-q", "-m", "reflink=1", image.name], check=True)
-        subprocess.run(["mount", "-o", "loop", image.name, place], check=True)
-    place.chmod(0o1777)
-    return place
+@pytest.mark.parametrize("old, new", [pair(15, 18, short)])
+def test_small_upgrade(lab, old, new):
+    upgrade(create(lab, old, new), is_short=True)
 
 
-def run_part(name, program, old, new, options, has_debian_layout):
-    directory = pathlib.Path(tempfile.mkdtemp(prefix="pgb-major-", dir=options.reflink_disk if name == "clone" else None))
-    megabytes = options.megabytes if name == "upgrade" else 2
-    cluster = UpgradeCluster(directory, program, old, new, megabytes, has_debian_layout and name != "manual")
-    began = time.monotonic()
-    try:
-        cluster.create()
-        PARTS[name](cluster, options)
-        cluster.check_invariants()
-        print(f"PostgreSQL {old[0]} to {new[0]}: {name}: passed in {time.monotonic() - began:.0f} s", flush=True)
-        return True
-    except Exception as error:
-        if not isinstance(error, Failure):
-            traceback.print_exc()
-        print(cluster.nodes[0].pgbastion("status", check=False).stdout)
-        cluster.end_of_logs()
-        print(f"PostgreSQL {old[0]} to {new[0]}: {name}: FAILED: {error}", flush=True)
-        return False
-    finally:
-        cluster.stop()
-        if not options.keep_files:
-            shutil.rmtree(directory, ignore_errors=True)
+@pytest.mark.alone
+@pytest.mark.parametrize("old, new", [pair(14, 18), pair(15, 17)])
+def test_pause_with_a_gigabyte(lab, old, new):
+    upgrade(create(lab, old, new, megabytes=1024), is_short=False)
 
 
-def main(options):
-    pairs = [[(int(version), servers.programs(version).resolve()) for version in pair.split(":")] for pair in options.versions]
-    program = pathlib.Path(tempfile.mkdtemp(prefix="pgb-major-program-")) / "pgbastion"
-    shutil.copy(options.program, program)
-    shutil.copytree(servers.ROOT / "runbooks", program.parent / "runbooks")
-    has_debian_layout = hide_debian_directory()
-    options.reflink_disk = mount_reflink_disk() if has_debian_layout and "clone" in options.parts else None
-    if os.geteuid() == 0:
-        shutil.chown(program.parent, "postgres")
-        become("postgres")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    try:
-        results = [run_part(name, program, old, new, options, has_debian_layout) for old, new in pairs for name in options.parts]
-    finally:
-        shutil.rmtree(program.parent, ignore_errors=True)
-    return 0 if all(results) else 1
-
-
-if __name__ == "__main__":
-    reader = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    reader.add_argument("--parts", type=str.split, default=list(PARTS))
-    reader.add_argument("--kills", type=str.split, default=KILLS, help="PHASE:TARGET ...")
-    reader.add_argument("--megabytes", type=int, default=2)
-    reader.add_argument("--short", action="store_true", help="no comparison of the pause, for a machine that runs other tests")
-    reader.add_argument("--keep-files", action="store_true")
-    reader.add_argument("program", type=pathlib.Path)
-    reader.add_argument("versions", nargs="+")
-    sys.exit(main(reader.parse_args()))
+@pytest.mark.parametrize("old, new", [pair(14, 18), pair(15, 17)])
+@pytest.mark.parametrize("part", [rollback, kills, manual, pytest.param(runbook, marks=pytest.mark.runbooks), clone])
+def test_part(lab, part, old, new):
+    part(create(lab, old, new, uses_debian_layout=part is not manual, has_reflinks=part is clone))

@@ -1,0 +1,154 @@
+"""Runs pytest's tests side by side, each in a process of its own; a test that uses `lab` also gets namespaces (decision 0069)."""
+
+import hashlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+from _pytest.runner import runtestprotocol
+
+from . import image
+from .commands import SOURCE, run
+from .namespaces import inside, make_mounts_private
+
+RESULTS = SOURCE / ".build/test-results"
+DEFAULT_TIMEOUT = 1800
+SHOWN_LINES = 120
+
+
+class Scheduler:
+    IMAGE = pytest.StashKey[list[Path]]()
+
+    def __init__(self, session: pytest.Session):
+        self.session, self.config, self.options = session, session.config, session.config.option
+        self.terminal = self.config.pluginmanager.get_plugin("terminalreporter")
+        self.running: dict[int, tuple[pytest.Item, float]] = {}
+        self.build: subprocess.Popen | None = None
+        # Tests that are selected as `short` must tolerate a busy machine.
+        self.keeps_alone = self.options.markexpr != "short"
+
+    @staticmethod
+    def results_of(item: pytest.Item) -> Path:
+        """Its output and, after a failure, the logs of its nodes."""
+        return RESULTS / re.sub(r"[^\w.-]+", "_", item.nodeid.replace(".py::", ".")).strip("_")
+
+    def run(self) -> None:
+        RESULTS.mkdir(parents=True, exist_ok=True)
+        self.record = RESULTS / f"passed-{_source_state()}" if self.options.resume else None
+        passed = set(self.record.read_text().splitlines()) if self.record and self.record.exists() else set()
+        waiting = [item for item in self.session.items if item.nodeid not in passed]
+        # The Swift tests take longest.
+        waiting.sort(key=lambda item: not item.get_closest_marker("swift"))
+        if passed:
+            self.terminal.write_line(f"{len(self.session.items) - len(waiting)} tests have already passed with this source tree")
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        try:
+            if self.options.build:
+                self.build = subprocess.Popen(self.options.build, shell=True, cwd=SOURCE, stdin=subprocess.DEVNULL)
+            self.prepare(waiting)
+            while waiting or self.running:
+                while item := self.next_of(waiting):
+                    waiting.remove(item)
+                    self.start(item)
+                self.collect()
+        finally:
+            for process in [*self.running, *([self.build.pid] if self.build and self.build.poll() is None else [])]:
+                os.kill(process, signal.SIGTERM)
+            for process in self.running:
+                os.waitpid(process, 0)
+
+    def prepare(self, items: list[pytest.Item]) -> None:
+        for download in dict.fromkeys(mark.args[0] for item in items for mark in item.iter_markers("needs")):
+            download()
+        with_lab = [item for item in items if "lab" in item.fixturenames]
+        if with_lab and os.geteuid() != 0:
+            raise pytest.UsageError("a lab is made of namespaces: run the tests as root")
+        os.umask(0o022)
+        if any(not item.get_closest_marker("loopback") for item in with_lab):
+            if not (package := self.options.package or next(SOURCE.glob(".build/lab-package/pgbastion_*.deb"), None)):
+                raise pytest.UsageError("there is no package: run `make lab-package`, or name one with --package")
+            make_mounts_private()
+            self.config.stash[self.IMAGE] = image.with_package(RESULTS / "image", package)
+
+    def next_of(self, waiting: list[pytest.Item]) -> pytest.Item | None:
+        if len(self.running) >= self.options.jobs or any(self.is_alone(item) for item, _ in self.running.values()):
+            return None
+        if self.build and self.build.poll():
+            pytest.exit(f"the build has failed: {self.options.build}", returncode=1)
+        is_building = self.build and self.build.returncode is None
+        ready = [item for item in waiting if not (is_building and (item.get_closest_marker("swift") or self.is_alone(item)))]
+        return next((item for item in ready if not (self.running and self.is_alone(item))), None)
+
+    def is_alone(self, item: pytest.Item) -> bool:
+        return self.keeps_alone and bool(item.get_closest_marker("alone"))
+
+    def start(self, item: pytest.Item) -> None:
+        results = self.results_of(item)
+        shutil.rmtree(results, ignore_errors=True)
+        results.mkdir()
+        self.terminal.flush()
+        if process := os.fork():
+            self.running[process] = item, time.monotonic()
+            return
+        try:
+            with (results / "output").open("a") as output:
+                for descriptor in (1, 2):
+                    os.dup2(output.fileno(), descriptor)
+            sys.stdout.reconfigure(line_buffering=True)
+            inside(lambda: self.execute(item)) if "lab" in item.fixturenames else self.execute(item)
+        finally:
+            os._exit(0)
+
+    def execute(self, item: pytest.Item) -> int:
+        mark = item.get_closest_marker("timeout")
+        timeout = mark.args[0] if mark else DEFAULT_TIMEOUT
+        signal.signal(signal.SIGALRM, lambda *_: pytest.fail(f"the test did not end within {timeout} s"))
+        signal.alarm(timeout)
+        reports = runtestprotocol(item, log=False)
+        data = [self.config.hook.pytest_report_to_serializable(config=self.config, report=report) for report in reports]
+        (self.results_of(item) / "reports.json").write_text(json.dumps(data))
+        return 0
+
+    def collect(self) -> None:
+        """Reports the tests that have ended."""
+        ended = [process for process in self.running if os.waitpid(process, os.WNOHANG)[0]]
+        if not ended:
+            time.sleep(0.1)
+        for item, began in map(self.running.pop, ended):
+            reports = self.reports_of(item)
+            for report in reports:
+                self.config.hook.pytest_runtest_logreport(report=report)
+            outcomes = {report.outcome for report in reports}
+            outcome = next(name for name in ("failed", "skipped", "passed") if name in outcomes)
+            self.terminal.write_line(f"\r{outcome:7} {time.monotonic() - began:5.0f} s  {item.nodeid}")
+            if self.record and outcome == "passed":
+                with self.record.open("a") as file:
+                    print(item.nodeid, file=file)
+
+    def reports_of(self, item: pytest.Item) -> list[pytest.TestReport]:
+        results = self.results_of(item)
+        if (results / "reports.json").exists():
+            data = json.loads((results / "reports.json").read_text())
+            reports = [self.config.hook.pytest_report_from_serializable(config=self.config, data=each) for each in data]
+        else:
+            reports = [pytest.TestReport(item.nodeid, item.location, {}, "failed", "its process ended without a result", "call")]
+        for report in [report for report in reports if report.failed][:1]:
+            for file in filter(Path.exists, (results / "output", results / "diagnosis")):
+                lines = file.read_text(errors="replace").splitlines()[-SHOWN_LINES:]
+                report.sections.append((f"end of {file}", "\n".join(line[:700] for line in lines)))
+        return reports
+
+
+def _source_state() -> str:
+    """The commit, with a digest of the uncommitted changes and of the variables that choose what a test does."""
+    git = ("git", "-c", f"safe.directory={SOURCE}", "-C", SOURCE)
+    variables = [os.environ.get(name, "") for name in ("OLD_PROGRAM", "SEED", "SEEDS", "TIMES", "MINUTES", "PATRONI", "LAB_LEASE")]
+    changes = run(*git, "diff", "HEAD") + run(*git, "status", "--porcelain") + "\n".join(variables)
+    return f"{run(*git, 'rev-parse', '--short', 'HEAD').strip()}-{hashlib.sha256(changes.encode()).hexdigest()[:8]}"

@@ -1,0 +1,157 @@
+"""Does everybody who reads changes get every one of them, whoever is the primary?
+
+A client writes through the proxies; a subscription and `pg_recvlogical` read through them. Meanwhile the primary moves, and its machine
+loses power. In the end both have every acknowledged row, the subscription has it once, and no node keeps WAL for a slot that moved on.
+"""
+
+import itertools
+import re
+import subprocess
+import threading
+import time
+
+import pytest
+from Lab import Failure
+from Lab.clients import Ledger, Writer
+from Lab.loopback import free_ports, query, wait
+from Lab.marks import loopback, needs_postgres, numbers, short
+from Lab.wire import Session
+
+
+class Consumers:
+    """A subscription on a server of its own, and a program that writes changes into a file."""
+
+    def __init__(self, cluster, carries):
+        self.home, self.programs, self.port = cluster.directory / "consumers", cluster.programs, free_ports()
+        nodes, self.run = cluster.nodes, cluster.run
+        self.home.mkdir()
+        self.file, self.log = self.home / "changes", self.home / "recvlogical.log"
+        ports = ",".join(str(node.writes) for node in nodes)
+        self.source = f"host={','.join(['127.0.0.1'] * len(nodes))} port={ports} dbname=postgres user=postgres connect_timeout=3"
+        self.run("initdb", "-D", self.home / "data", "-U", "postgres", "--auth=trust", "--no-sync", "--locale=C")
+        settings = f"-p {self.port} -c listen_addresses= -c unix_socket_directories={self.home} -c wal_retrieve_retry_interval=500ms " \
+            "-c dynamic_shared_memory_type=mmap -c fsync=off"
+        self.run("pg_ctl", "-D", self.home / "data", "-l", self.home / "server.log", "-o", settings, "-w", "start")
+        self.ask("CREATE TABLE changes (number int PRIMARY KEY)")
+        # From version 17 on PostgreSQL carries this one itself; the other slot is always copied.
+        options = " WITH (failover = true)" if carries else ""
+        self.ask(f"CREATE SUBSCRIPTION story CONNECTION '{self.source}' PUBLICATION story{options}")
+
+    def ask(self, statement):
+        return [row[0] for row in query(str(self.home / f".s.PGSQL.{self.port}"), statement)]
+
+    def receive(self):
+        threading.Thread(target=self.keep_receiving, daemon=True).start()
+
+    def keep_receiving(self):
+        """As a supervisor would: the program ends when its connection does."""
+        with open(self.log, "a") as log:
+            while True:
+                subprocess.run(
+                    [self.programs / "pg_recvlogical", "-d", self.source, "--slot", "changes", "--start", "--no-loop", "-f", self.file,
+                     "-F", "1", "-s", "1", "-o", "skip-empty-xacts=1"], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/")
+                time.sleep(0.2)
+
+    def subscribed(self):
+        return [int(row) for row in self.ask("SELECT number FROM changes")]
+
+    def received(self):
+        text = self.file.read_text(errors="replace") if self.file.exists() else ""
+        return [int(row) for row in re.findall(r'INSERT: number\[integer\]:(\d+)$', text, re.M)]
+
+
+class Story:
+    def __init__(self, lab, version):
+        self.cluster, self.ledger = lab.cluster(version=version), Ledger("changes")
+        first = self.cluster.nodes[0]
+        first.initdb("-k", settings="wal_level = logical\n")
+        self.cluster.start()
+        first.through("CREATE TABLE changes (number int PRIMARY KEY)")
+        first.through("CREATE PUBLICATION story FOR TABLE changes")
+        self.consumers = Consumers(self.cluster, carries=version >= 17)
+        first.through("SELECT pg_create_logical_replication_slot('changes', 'test_decoding')")
+        self.consumers.receive()
+        proxies = itertools.cycle(node.proxy for node in self.cluster.nodes)
+        self.writer = Writer(self.ledger, lambda: Session(next(proxies), user="postgres"), pause=0.01, timeout=10)
+        self.writer.start()
+        self.writer.wait_for_rows(20, timeout=60)
+
+    def have_slots(self):
+        """Both replicas could take over without a consumer noticing."""
+        def are_ready():
+            slots = self.cluster.primary().slots()
+            ready = {slot["name"]: len(slot["ready_on"] or []) for slot in slots if slot["type"] == "logical" and slot["ready_on"] is not None}
+            return {"story", "changes"} <= ready.keys() and min(ready.values()) == 2
+        try:
+            wait("every replica has every slot", 120, are_ready)
+        except Failure as failure:
+            told = self.cluster.primary().pgbastion("doctor", "replication", check=False).stdout
+            raise Failure(f"{failure}\n{self.cluster.primary().slots()}\n{told}") from None
+
+    def switchover(self, number):
+        old = self.cluster.primary()
+        target = next(node for node in self.cluster.nodes[number % 3:] + self.cluster.nodes if node is not old)
+
+        self.cluster.switch_over(target)
+        names = set(target.column("SELECT slot_name FROM pg_replication_slots"))
+        if not {"story", "changes"} <= names:
+            raise Failure(f"{target.name} took over with these slots alone: {sorted(names)}")
+        self.writer.wait_for_rows(20, timeout=60)
+        self.cluster.wait_until_healthy()
+
+    def kill(self):
+        self.have_slots()
+        lost = self.cluster.primary()
+        lost.lose_power()
+        self.writer.wait_for_rows(20, timeout=60)
+        lost.start()
+        self.cluster.wait_until_healthy()
+
+    def end(self):
+        """Everybody has everything, and nobody keeps anything for somebody who is gone."""
+        self.writer.stop()
+        wanted = self.ledger.acknowledged
+        missing = {}
+
+        def have_all():
+            missing["the subscription"] = wanted.difference(self.consumers.subscribed())
+            missing["pg_recvlogical"] = wanted.difference(self.consumers.received())
+            return not any(missing.values())
+        try:
+            wait("both have every row", 60, have_all)
+        except Failure as failure:
+            raise Failure(f"{failure}: " + "; ".join(f"{who} lacks {len(rows)}: {sorted(rows)[:10]}" for who, rows in missing.items()))
+        self.have_slots()
+        kept = []
+
+        def is_wal_released():
+            kept[:] = [slot for node in self.cluster.nodes for slot in node.slots()
+                       if slot["node"] == node.name and (slot["wal_bytes"] or 0) > 96 << 20]
+            return not kept
+        try:
+            wait("the slots have passed the WAL gaps", 90, is_wal_released)
+        except Failure as failure:
+            raise Failure(f"{failure}: {kept}")
+        rows, there = self.consumers.received(), {int(row) for row in self.cluster.primary().column("SELECT number FROM changes")}
+        ghosts = set(rows).union(self.consumers.subscribed()).difference(there)
+        return f"{len(wanted)} rows, {len(rows) - len(set(rows))} of them read twice by pg_recvlogical, {len(ghosts)} that the last primary lacks"
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("version", [pytest.param(version, marks=needs_postgres(version)) for version in numbers("VERSIONS", (15, 18))])
+@pytest.mark.parametrize("switchovers, kills", [pytest.param(3, 1, marks=short), (100, 30)])
+def test_consumers_get_every_row(lab, version, switchovers, kills):
+    story = Story(lab, version)
+    # Power is lost in between, not at the end only.
+    moments = [round((number + 1) * switchovers / (kills + 1)) for number in range(kills)]
+    try:
+        for number in range(switchovers):
+            story.switchover(number)
+            if number + 1 in moments:
+                story.kill()
+        print(story.end())
+    finally:
+        for log in story.consumers.home.glob("*.log"):
+            print(f"-- {log.name}", *log.read_text(errors="replace").splitlines()[-15:], sep="\n")

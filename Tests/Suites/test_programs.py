@@ -1,0 +1,86 @@
+"""Test programs that are not written for pytest: the Swift tests, the linters and the checks of the package."""
+
+import os
+import subprocess
+
+import pytest
+from Lab import SOURCE, expect
+from Lab.marks import short
+
+BUILD = SOURCE / ".build/install"
+SWIFT_TESTS = [BUILD / "release/pgbastionPackageTests.xctest", "--testing-library", "swift-testing"]
+# Network interfaces and namespaces are made by root only.
+ROOT_TESTS = r"^(VirtualIP|Guide)Tests\."
+# Tests with sockets, processes and servers measure time, so a process runs one at a time.
+ADAPTERS = r"^(Host|Secrecy|ProxyServer|BackupArchive|Bastion|RaftIO|HTTPAPI|Operations|PostgresControl|Guard|Telemetry)Tests\."
+SCENARIOS = r"^ScenarioTests\."
+FIRST_SCENARIOS, SECOND_SCENARIOS = (rf"{SCENARIOS}ScenarioTests/{suites}" for suites in ("[A-I]", "([M-Q]|Re)"))
+OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+
+
+def execute(*command, **variables):
+    environment = os.environ | {name: str(value) for name, value in variables.items()}
+    status = subprocess.run(command, cwd=SOURCE, stdin=subprocess.DEVNULL, env=environment, check=False).returncode
+    expect(status == 0, f"exit status {status}: {' '.join(map(str, command))}")
+
+
+@pytest.mark.source
+@pytest.mark.parametrize("command", ["Lint/lint.py", "Lint/test_lint.py", "Formats/formats.py", "Mutations/mutations.py --check"])
+def test_source(command):
+    execute(*f"Tests/{command}".split())
+
+
+@short
+@pytest.mark.swift
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize(
+    "prefix, selection",
+    [
+        pytest.param(OWN_NETWORK, ["--no-parallel", "--filter", FIRST_SCENARIOS], id="scenarios-1"),
+        pytest.param(OWN_NETWORK, ["--no-parallel", "--filter", SECOND_SCENARIOS], id="scenarios-2"),
+        pytest.param(
+            OWN_NETWORK, ["--no-parallel", "--filter", SCENARIOS, "--skip", FIRST_SCENARIOS, "--skip", SECOND_SCENARIOS], id="scenarios-3"
+        ),
+        pytest.param(OWN_NETWORK, ["--no-parallel", "--filter", ADAPTERS], id="adapters"),
+        pytest.param(["nice"], ["--skip", SCENARIOS, "--skip", ADAPTERS, "--skip", ROOT_TESTS], id="pure"),
+        pytest.param([], ["--no-parallel", "--filter", ROOT_TESTS], id="virtual-ip-and-guide", marks=pytest.mark.guide),
+    ],
+)
+def test_swift(program, prefix, selection):
+    execute("Tests/run.sh", *prefix, *SWIFT_TESTS, *selection, PGBASTION_BINARY=program, SWIFT_BACKTRACE="enable=no")
+
+
+@short
+def test_model_of_the_protocol():
+    execute("nice", "Tests/Model/check.sh")
+
+
+@short
+def test_contents_of_the_package():
+    execute("bash", "Tests/Packages/package.sh", BUILD)
+
+
+@pytest.mark.conformance
+@pytest.mark.parametrize("examples", [pytest.param(1, marks=short), 20])
+def test_conformance_of_the_api(program, examples):
+    execute("bash", "Tests/Conformance/run.sh", program, str(examples))
+
+
+@pytest.mark.deb
+@pytest.mark.timeout(3600)
+def test_packages_on_a_new_debian(program):
+    execute("Tests/Packages/run.sh", BUILD, subprocess.check_output([program, "--version"], text=True).split()[1])
+
+
+@pytest.mark.runbooks
+@pytest.mark.parametrize("words", ["lint --strict", "test runbooks/tests --coverage --strict", "test runbooks/tests --on sandbox"])
+def test_shipped_runbooks(program, words):
+    execute(program, "runbook", *words.split(), "--dir", "runbooks")
+
+
+@pytest.mark.simulation
+@pytest.mark.alone
+@pytest.mark.timeout(4 * 3600)
+@pytest.mark.parametrize("target", ["simulate", "mutations"])
+def test_simulator(target):
+    execute("make", target)
