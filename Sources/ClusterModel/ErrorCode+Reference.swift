@@ -43,7 +43,7 @@ extension ErrorCode {
         case .preconditionFailed:
             "The detail lines show each failed check with its actual and expected value. Fix the cause, or skip a check that can be "
                 + "overridden with `--override CHECK`."
-        case .notLeader: "Omit --no-forward, or ask the node that `pgbastion leader` prints."
+        case .notLeader: "Omit --no-forward, or ask the Raft leader, which `pgbastion status` shows."
         case .nodeRunning: "Stop the daemon of this node first: `systemctl stop pgbastion`."
         case .foreignState: "If that state is no longer needed, run `pgbastion node reset` on that node, then try again."
         case .onlyVoter: "Add another member first with `pgbastion peer add`."

@@ -422,7 +422,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "A directive of cluster main has been pending for more than an hour"
-              description: "Cloning a large database can take this long; `pgbastion directives` and `/cluster/progress` show its progress."
+              description: "Cloning a large database can take this long; `pgbastion op list` and `/cluster/progress` show its progress."
 
   - name: "PGBastionDirectiveStuck 2: quiet"
     interval: 1m
@@ -671,7 +671,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Checks of PostgreSQL fail on n1"
-              description: "`pgbastion health-history` on that node has the errors."
+              description: "`pgbastion logs --event health` on that node has the errors."
 
   - name: "PGBastionHealthCheckErrors 2: quiet"
     interval: 15s

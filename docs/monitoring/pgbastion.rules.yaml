@@ -136,7 +136,7 @@ groups:
           severity: warning
         annotations:
           summary: "A directive of cluster {{ $labels.cluster }} has been pending for more than an hour"
-          description: "Cloning a large database can take this long; `pgbastion directives` and `/cluster/progress` show its progress."
+          description: "Cloning a large database can take this long; `pgbastion op list` and `/cluster/progress` show its progress."
 
       - alert: PGBastionRunbookLockOld
         expr: max by (cluster) (pgbastion_runbook_lock_age_seconds) > 3600
@@ -221,7 +221,7 @@ groups:
           severity: warning
         annotations:
           summary: "Checks of PostgreSQL fail on {{ $labels.instance }}"
-          description: "`pgbastion health-history` on that node has the errors."
+          description: "`pgbastion logs --event health` on that node has the errors."
 
       - alert: PGBastionLeaseLow
         expr: max_over_time(pgbastion_primary_lease_remaining_seconds[1m]) < 1 and pgbastion_postgres_is_primary == 1

@@ -2,7 +2,7 @@
 /// commands, the manual and the completions leave them out.
 enum UnlistedCommands {
     static let names: Set<String> = [
-        // `status`, `lag` and `node show`
+        // `status` and `node show`
         "leader", "topology", "peer.show",
         // `status --history`, `health` and `logs`
         "status-history", "health-history",

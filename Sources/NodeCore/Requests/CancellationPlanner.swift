@@ -26,7 +26,7 @@ struct CancellationPlanner: RequestPlanner {
 
     func cancel(directive: String, review: inout ChangeReview) -> RequestDecision {
         guard let found = state.directives.last(where: { $0.id == directive }) else {
-            return .refuse(BastionError(.notFound, "directive \"\(directive)\" is not known", hint: "see `pgbastion directive list`"))
+            return .refuse(BastionError(.notFound, "directive \"\(directive)\" is not known", hint: "see `pgbastion op list`"))
         }
         if found.status == .cancelled { return alreadySo("directive \(directive) was cancelled") }
         guard found.status == .pending else {

@@ -19,7 +19,7 @@ struct TagPlanner: RequestPlanner {
         review.ask(
             "replicatefrom.possible",
             (isNew ? source : nil).flatMap { state.objection(to: $0, asUpstreamOf: node) }
-                .map { BastionError.refusal("replicatefrom.possible", $0, "see `pgbastion topology`") })
+                .map { BastionError.refusal("replicatefrom.possible", $0, "see `pgbastion status`") })
         review.ask("successor.left", successorObjection(record, changed))
         if changed.tags.nosync || source.map({ $0 != state.primary?.node }) == true {
             observed.changeChecks.reviewReplicasLeft(&review, without: node)

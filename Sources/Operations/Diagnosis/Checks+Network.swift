@@ -118,7 +118,7 @@ extension DiagnosisCheck {
         },
         cluster(
             "raft", "directives_stuck", .warning, asks: "no directive waits longer than a minute",
-            hint: "see `pgbastion directive list`"
+            hint: "see `pgbastion op list`"
         ) { view in
             let now = Timestamp.seconds(view.capturedAt)
             let open = view.directives.filter { !["completed", "failed", "cancelled", "expired"].contains($0.status) }

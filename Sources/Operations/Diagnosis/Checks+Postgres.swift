@@ -40,7 +40,7 @@ extension DiagnosisCheck {
         },
         server(
             "running", .error, topics: [.postgres], asks: "the server runs",
-            hint: "see the server's log and `pgbastion health-history`"
+            hint: "see the server's log and `pgbastion health`"
         ) { postgres in
             if let pid = postgres.postmasterPID { return .ok("postmaster \(pid)") }
             switch postgres.connection {

@@ -19,7 +19,7 @@ extension DiagnosisCheck {
     static let upstreams = [
         cluster(
             "replication", "upstreams", .warning, asks: "replicas stream from the node that replicatefrom names",
-            hint: "see `pgbastion topology`; correct it with `pgbastion node tag NODE replicatefrom=OTHER`"
+            hint: "correct it with `pgbastion node tag NODE replicatefrom=OTHER`"
         ) { view in
             let told = view.nodes.compactMap { node -> (node: NodeView, source: String)? in
                 guard node.kind == .data, node.name != view.primary?.name, node.isReplayingArchive != true else { return nil }

@@ -12,8 +12,8 @@ package enum ExplainOperation: CatalogueOperation {
         name: "explain", summary: "explain the last decision, and why a node is or is not a candidate",
         discussion: """
             Every decision and refusal is recorded with its rules, a digest of its inputs and the rejected candidates. Without NODE, \
-            shows the last decision. With NODE, shows the last one about that node, and what prevents its promotion now. `history`, \
-            `events` and `audit list` show more.
+            shows the last decision. With NODE, shows the last one about that node, and what prevents its promotion now. `history` and \
+            `events` show more.
             """,
         parameters: [
             ParameterDefinition(

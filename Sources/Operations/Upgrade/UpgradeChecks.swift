@@ -87,7 +87,7 @@ enum UpgradeChecks {
 
     /// Nothing waits or runs: an upgrade restarts the daemons that carry it out.
     static let directives = DiagnosisCheck(
-        "upgrade", "no_pending_directives", .error, needs: .cluster, asks: "no directive is pending", hint: "see `pgbastion directive list`"
+        "upgrade", "no_pending_directives", .error, needs: .cluster, asks: "no directive is pending", hint: "see `pgbastion op list`"
     ) { subject in
         let open = subject.view?.directives.filter { ["pending", "running", "started"].contains($0.status) } ?? []
         return open.isEmpty ? .ok("none") : .fail(open.map { "\($0.id) (\($0.type)) on \($0.targetNode)" }.joined(separator: ", "))

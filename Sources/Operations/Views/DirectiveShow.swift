@@ -63,6 +63,6 @@ extension ClusterView {
     func requireDirective(_ id: String) throws(BastionError) -> DirectiveView {
         if let found = directives.first(where: { $0.id == id }) { return found }
         throw BastionError(
-            .notFound, "directive \"\(id.prefix(100))\" is not known", hint: "list directives with `pgbastion directive list`")
+            .notFound, "directive \"\(id.prefix(100))\" is not known", hint: "see `pgbastion op list`")
     }
 }
