@@ -36,9 +36,9 @@ final class ShutdownMonitor {
     /// A process title can block its reader, so the checkpointer is recognized by ignoring SIGTERM. Last, the postmaster alone frees
     /// the shared memory.
     private static func samples(postmaster: Int32) -> [Int32: ProcessSample] {
-        let children: [Int32] = Array(HostProcess(pid: postmaster).children.prefix(maximumChildren))
+        guard let children: [Int32] = HostProcess(pid: postmaster).children else { return [:] }
         var samples: [Int32: ProcessSample] = [:]
-        for pid in children.isEmpty ? [postmaster] : children {
+        for pid in children.isEmpty ? [postmaster] : Array(children.prefix(maximumChildren)) {
             let sample: ProcessSample? = HostProcess(pid: pid).sample
             if pid == postmaster || sample?.ignoresTermination == true { samples[pid] = sample }
         }

@@ -21,6 +21,11 @@ import Testing
         #expect(SettingsText("a = 1\r\n\(line)\nb = 2").value(of: "work_mem") == value)
     }
 
+    @Test func `the free share of a file system of 8 EiB is computed without overflow`() {
+        #expect(!DiskSpace(freeBytes: 1 << 62, totalBytes: 1 << 63).hasLessFree(thanPercent: 10))
+        #expect(DiskSpace(freeBytes: 1 << 59, totalBytes: 1 << 63).hasLessFree(thanPercent: 10))
+    }
+
     @Test func `an edit keeps the bytes of the other lines, the mode and the link`() throws {
         let kept = Array("# caf".utf8) + [0xE9] + Array("\r\nport = 1\r\n".utf8)
         let (file, link) = (directory + "/real.conf", directory + "/link.conf")

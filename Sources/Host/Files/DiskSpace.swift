@@ -5,12 +5,17 @@ package struct DiskSpace: Sendable {
     package let freeBytes: UInt64
     package let totalBytes: UInt64
 
+    init(freeBytes: UInt64, totalBytes: UInt64) { (self.freeBytes, self.totalBytes) = (freeBytes, totalBytes) }
+
     package init?(at path: String) {
         var status = statvfs()
         guard statvfs(path, &status) == 0 else { return nil }
-        freeBytes = UInt64(status.f_bavail) * UInt64(status.f_frsize)
-        totalBytes = UInt64(status.f_blocks) * UInt64(status.f_frsize)
+        let unit = UInt64(status.f_frsize)
+        self.init(freeBytes: UInt64(status.f_bavail) * unit, totalBytes: UInt64(status.f_blocks) * unit)
     }
+
+    /// Limit: network file systems report up to 8 EiB, so a product of bytes would overflow.
+    package func hasLessFree(thanPercent percent: UInt64) -> Bool { Double(freeBytes) * 100 < Double(totalBytes) * Double(percent) }
 
     package static func freeBytes(at path: String) -> UInt64? { DiskSpace(at: path)?.freeBytes }
 

@@ -12,8 +12,11 @@ package struct HostProcess: Sendable, Hashable {
 
     package init(pid: Int32) { self.pid = pid }
 
-    package static var all: [HostProcess] { Files.names(in: "/proc").compactMap { Int32($0) }.sorted().map { HostProcess(pid: $0) } }
+    package static var all: [HostProcess] { named(Files.names(in: "/proc")) }
     package static var current: HostProcess { HostProcess(pid: getpid()) }
+
+    /// For callers to whom "none" and "could not look" differ.
+    package static func list() throws(BastionError) -> [HostProcess] { named(try Files.list("/proc") ?? []) }
 
     /// The path of the running program, also after its file was replaced.
     package static var ownProgram: String {
@@ -48,7 +51,7 @@ package struct HostProcess: Sendable, Hashable {
     /// The prefix that leads to its files, also if it runs in a container.
     package var root: String { Files.isReachable(directory + "/root/.") ? directory + "/root" : "" }
     package var openFiles: [String] { Files.names(in: directory + "/fd").compactMap { FileEntry("\(directory)/fd/\($0)").linkText } }
-    package var children: [Int32] { text(of: "task/\(pid)/children").split(separator: " ").compactMap { Int32($0) } }
+    package var children: [Int32]? { Files.text(of: "\(directory)/task/\(pid)/children")?.split(separator: " ").compactMap { Int32($0) } }
 
     /// The kernel's name for it: at most 15 bytes of its program's name.
     package var name: String? { Files.text(of: directory + "/comm").map { String($0.dropLast()) } }
@@ -93,6 +96,8 @@ package struct HostProcess: Sendable, Hashable {
     private func text(of file: String) -> String { Files.text(of: directory + "/" + file) ?? "" }
 
     private func words(of file: String) -> [String] { text(of: file).utf8.split(separator: 0).map { String(decoding: $0, as: UTF8.self) } }
+
+    private static func named(_ names: [String]) -> [HostProcess] { names.compactMap { Int32($0) }.sorted().map { HostProcess(pid: $0) } }
 
     private static func withoutMark(_ path: String) -> String {
         path.hasSuffix(replacedMark) ? String(path.dropLast(replacedMark.count)) : path

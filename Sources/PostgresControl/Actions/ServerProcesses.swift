@@ -13,7 +13,7 @@ struct ServerProcesses: Sendable {
     /// The children of the postmaster in `dataDirectory`; empty when none runs.
     static func of(_ dataDirectory: String) -> [ServerProcesses] {
         guard let postmaster = DataDirectory.postmasterPID(dataDirectory) else { return [] }
-        return HostProcess(pid: postmaster).children.map { ServerProcesses(pid: $0) }
+        return (HostProcess(pid: postmaster).children ?? []).map { ServerProcesses(pid: $0) }
     }
 
     /// What the startup process does, of a server that says of itself that it still starts.

@@ -14,7 +14,7 @@ enum LeftoverPrograms {
         let deadline = Deadline.after(.seconds(5))
         let place = Paths.resolved(dataDirectory)
         while true {
-            let found = pids(dataDirectory) + (place == dataDirectory ? [] : pids(place))
+            let found = try pids(dataDirectory) + (place == dataDirectory ? [] : pids(place))
             if found.isEmpty { return }
             guard !deadline.isOver else {
                 throw BastionError(
@@ -25,8 +25,8 @@ enum LeftoverPrograms {
         }
     }
 
-    private static func pids(_ dataDirectory: String) -> [pid_t] {
-        HostProcess.all.filter { process in
+    private static func pids(_ dataDirectory: String) throws(BastionError) -> [pid_t] {
+        try HostProcess.list().filter { process in
             guard process != .current, process.user == geteuid() else { return false }
             if process.environment.contains("\(mark)=\(dataDirectory)") { return true }
             let words = process.arguments

@@ -138,6 +138,6 @@ struct Quarantine: Sendable {
     }
 
     static func isLow(disk path: String, minimumFreePercent percent: UInt64) -> Bool {
-        DiskSpace(at: path).map { $0.freeBytes * 100 < $0.totalBytes * percent } ?? false
+        DiskSpace(at: path)?.hasLessFree(thanPercent: percent) ?? false
     }
 }

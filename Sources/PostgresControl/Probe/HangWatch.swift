@@ -88,7 +88,7 @@ final class HangWatch: Sendable {
 enum ServerWork {
     /// Time on a processor and time of waiting for one, of the postmaster and all its children; nil when the kernel does not say.
     static func nanoseconds(of postmaster: pid_t) -> Int64? {
-        let children = HostProcess(pid: postmaster).children
+        let children = HostProcess(pid: postmaster).children ?? []
         guard !children.isEmpty else { return nil }
         var sum: Int64 = 0
         for pid in [postmaster] + children {

@@ -38,7 +38,7 @@ struct ProgressProbe {
     private mutating func find(title: String, dataDirectory: String) -> Int32? {
         func matches(pid: Int32) -> Bool { ServerProcesses(pid: pid).title.hasPrefix(title) }
         if let known: Int32 = pids[title], matches(pid: known) { return known }
-        let children: [Int32] = DataDirectory.postmasterPID(dataDirectory).map { HostProcess(pid: $0).children } ?? []
+        let children: [Int32] = DataDirectory.postmasterPID(dataDirectory).flatMap { HostProcess(pid: $0).children } ?? []
         pids[title] = children.prefix(Self.maximumChildren).first(where: matches)
         return pids[title]
     }

@@ -187,8 +187,7 @@ package struct DataRestore: Sendable {
     /// A managed `archive_mode` removes the line and the mark again.
     private func disableArchiving(in directory: String) throws(BastionError) {
         try AutoConfiguration.delete(["archive_mode"], in: directory)
-        let path = directory + "/postgresql.auto.conf"
-        try DurableFiles.update((try Files.read(path) ?? "") + "\narchive_mode = 'off'\n", at: path)
+        try SettingsText.edit(file: directory + "/postgresql.auto.conf") { $0.append(line: "archive_mode = 'off'") }
         try DurableFiles.write("", to: input.restoredMark)
     }
 

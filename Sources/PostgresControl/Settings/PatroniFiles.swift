@@ -46,7 +46,7 @@ package struct PatroniFiles: Sendable {
         for (name, path) in accessFiles {
             try DurableFiles.write(ManagedBlock.operatorText(of: try Files.read(path) ?? ""), to: "\(savedDirectory)/\(name)")
         }
-        try DurableFiles.write(try Files.read(autoFile) ?? "", to: savedDirectory + "/postgresql.auto.conf")
+        try DurableFiles.write(try Files.readBytes(autoFile) ?? [], to: savedDirectory + "/postgresql.auto.conf")
     }
 
     /// Patroni usually logs in by password. The daemon needs its own rule before it can adopt the server and write that rule itself.

@@ -36,8 +36,9 @@ struct ExternalConfiguration: Sendable {
         guard let names: [String] = try Files.list(target) else { return }
         func moved(_ text: String) -> String { text.replacing(source + "/", with: target + "/") }
         for path in names.filter({ $0.hasSuffix(".conf") }).map({ target + "/" + $0 }) {
-            guard let text: String = try Files.read(path) else { continue }
-            try DurableFiles.update(moved(text), at: path, mode: LocalConfiguration.mode(of: path))
+            guard let bytes: [UInt8] = try Files.readBytes(path) else { continue }
+            let changed = bytes.replacing((source + "/").utf8, with: (target + "/").utf8)
+            try DurableFiles.update(changed, at: path, mode: LocalConfiguration.mode(of: path))
         }
         (adopted.configFile, adopted.hbaFile) = (moved(adopted.configFile), moved(adopted.hbaFile))
         adopted.identFile = moved(adopted.identFile)
