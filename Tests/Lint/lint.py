@@ -5,6 +5,7 @@ Exit status: 0 clean, 1 findings, 2 a linter could not be installed or run.
 """
 
 import argparse
+import fcntl
 import os
 import re
 import subprocess
@@ -98,7 +99,10 @@ def main() -> int:
         parser.error(f"{root} is not a directory")
     failed = False
     try:
-        install_tools()
+        # Another run may be installing them.
+        with (HERE / "requirements.txt").open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            install_tools()
         for command, files in linter_runs(root, only=changed_files(root) if arguments.changed else None):
             if files:
                 status = subprocess.run([*command, "--", *files], cwd=root, timeout=TIMEOUT_SECONDS).returncode

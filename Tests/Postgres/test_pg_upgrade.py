@@ -76,7 +76,8 @@ def bare_seconds(cluster):
 
 
 def link(cluster, old, new):
-    run(cluster.new_programs / "pg_upgrade", "--link", "-b", cluster.programs, "-d", old, "-D", new, "-U", "postgres", cwd=new.parent, timeout=900)
+    options = "--link", "-b", cluster.programs, "-d", old, "-D", new, "-U", "postgres"
+    run(cluster.new_programs / "pg_upgrade", *options, cwd=new.parent, timeout=900)
 
 
 def initialize(cluster, directory):
@@ -98,7 +99,7 @@ def upgrade(cluster, is_short):
     run_page(cluster, "Check")
     run_page(cluster, "Upgrade")
     cluster.finish(writer)
-    print(f"-- writes paused for {longest_pause([writer]):.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "", flush=True)
+    print(f"-- writes paused for {longest_pause([writer]):.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "")
     expect(not writer.errors, f"the client got errors: {writer.errors[:3]}")
     cluster.verify(cluster.new_version, [first, second])
     expect((second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino == inode, "node2 has copied the table")

@@ -68,7 +68,8 @@ def check_promotion(site: Site, step: Step, on_every_node: set[int]) -> None:
 
 def case(seed: int):
     version = draw(seed).version
-    return pytest.param(seed, id=f"{seed}-pg{version}", marks=[] if version == 15 else [needs(pgbackrest.download), *needs_postgres(version)])
+    marks = [] if version == 15 else [needs(pgbackrest.download), *needs_postgres(version)]
+    return pytest.param(seed, id=f"{seed}-pg{version}", marks=marks)
 
 
 @pytest.mark.parametrize("seed", list(map(case, numbers("SEED", range(1, 101)))))

@@ -77,7 +77,8 @@ def test_rolling_upgrade(lab):
         replace_all(cluster, old)
         replace_all(cluster, new)
     first.pgbastion("upgrade", "finalize", "--confirm", cluster.name)
-    wait("upgrade-check knows whether the level rose", 10, lambda: allows_rollback(first, old) == (feature_level(old) == feature_level(new)))
+    has_same_level = feature_level(old) == feature_level(new)
+    wait("upgrade-check knows whether the level rose", 10, lambda: allows_rollback(first, old) == has_same_level)
 
     expect([node.postmaster() for node in cluster.nodes] == postmasters, "PostgreSQL was restarted")
     expect(cluster.primary() is first, "node1 is not the primary any more")
