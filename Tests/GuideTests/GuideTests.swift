@@ -4,7 +4,7 @@ import Testing
 
 /// Every bash block of the original operations guide, run as written, in the guide's order, on three machines with real PostgreSQL.
 ///
-/// `make guide` runs these tests alone and prints the table of blocks. They need root, for the machines' namespaces, and a
+/// `make test-guide` runs these tests alone and prints the table of blocks. They need root, for the machines' namespaces, and a
 /// process of their own.
 @Suite(.serialized, .disabled(if: GuideText.original.isEmpty, "../shared/operations-guide.md is absent"), .guideLab)
 struct GuideTests {

@@ -3,7 +3,7 @@ import HTTPAPI
 import Operations
 import Testing
 
-/// What `api.patroni_compatibility` changes, and what it leaves. `Tests/Patroni/clients.py` asks the real clients.
+/// What `api.patroni_compatibility` changes, and what it leaves. `Tests/Patroni/test_patroni_clients.py` asks the real clients.
 @Suite struct PatroniCompatibilityTests {
     /// node3, a replica that is 1.2 MiB behind, answers.
     private func replica(setting: Bool = true, _ change: (inout ClusterView) -> Void = { _ in }) -> TestAPI {
