@@ -85,6 +85,7 @@ import Testing
         #expect(await Run("status --fields paused.active").output == "false\n")
         #expect(await Run("peers --fields peers[].name").output == "node1\nnode2\nnode3\n")
         #expect(await Run("status --fields nodes[name=node3].lag_bytes").output == "1258291\n")
+        #expect(ValuePath("nodes[address=[::1]:5432].name", syntax: .field) != nil)
         #expect(await Run("status --fields raft.term,cluster.name").output == "raft.term     7\ncluster.name  prod\n")
     }
 

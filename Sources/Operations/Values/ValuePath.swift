@@ -32,7 +32,9 @@ package struct ValuePath: Sendable, Hashable {
             steps.append(.member(String(name)))
             rest = rest.dropFirst(name.count)
             if rest.first == "[" {
-                guard let end = rest.firstIndex(of: "]"), let step = selector(rest[..<end].dropFirst()) else { return nil }
+                // The text of a selector may have brackets of its own, as an IPv6 address has.
+                let end = syntax == .field ? rest.firstRange(of: "].")?.lowerBound ?? rest.lastIndex(of: "]") : rest.firstIndex(of: "]")
+                guard let end, let step = selector(rest[..<end].dropFirst()) else { return nil }
                 steps.append(step)
                 rest = rest[end...].dropFirst()
             }
