@@ -38,5 +38,5 @@ def measure(context):
         row(f"{name}, memory, MiB", "", peak),
         row("full verification, MB of state for a second of processor time", "", rate),
     ]
-    plot = curve("state", "Time of a backup against the size of the state", "MiB of state", "seconds", points, logarithmic=True)
+    plot = curve("state", "Time of a backup against the size of the state", "MiB of state", "seconds", points)
     return {"rows": rows, "method": METHOD, "plots": [plot], "rounds": 1}

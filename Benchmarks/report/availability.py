@@ -19,22 +19,18 @@ METHOD = """A client commits a row every 5 ms through a surviving node and recon
 time between two acknowledged rows. Patroni's clients use HAProxy, or list all hosts in the connection string, as pg_auto_failover's do.
 Patroni {patroni} replicates asynchronously by default; "synchronous" has `synchronous_mode` and HAProxy, and is the one to compare lost
 rows with. A lost node loses all its processes at once; a frozen server has all its processes stopped, and resumes after the failover. "Not
-in time" means not within {lose} s of a loss, or {freeze} s of a freeze. Lost rows are summed over all rounds and both settings."""
-TIGHTENED = "Tightened settings"
-# pgbastion's lease is 1 s; Patroni has the least that its documentation allows (`ttl` 20, `loop_wait` 1, `retry_timeout` 3);
-# pg_auto_failover's monitor looks every second and gives a node up after 3 s.
+in time" means not within {lose} s of a loss, or {freeze} s of a freeze. Lost rows are summed over all rounds."""
 EVENTS = {
     "lose": "node lost", "crash": "PostgreSQL crashed", "freeze": "PostgreSQL frozen", "switch": "planned switchover",
     "restart": "daemon restarted"}
 # (must, goal) in seconds. What is below a row every 5 ms on a busy machine is no interruption.
 LIMITS = {"lose": (4.0, None), "crash": (1.0, 0.4), "freeze": (6.0, 4.0), "switch": (0.8, 0.25), "restart": (None, None)}
-TIGHTENED_LIMITS = {"lose": (None, 1.5), "crash": (None, 0.4), "freeze": (None, 2.0)}
 # Rows after an outage that prove its end.
 ENOUGH = 200
 numbers = itertools.count(1)
 
 
-def measure(context):
+def prepared_series(context):
     patience = {"lose": 30, "freeze": 30} if context.is_quick else {"lose": 75, "freeze": 40}
     context.say("clusters")
     makers = [lambda: Pgbastion(context.folder / "pgbastion", context.program)]
@@ -45,27 +41,19 @@ def measure(context):
     subjects = together(*makers)
     for subject in subjects:
         subject.prepare()
-    plain = Series(context, subjects, patience)
+    return Series(context, subjects, patience)
+
+
+def measure(context):
+    plain = prepared_series(context)
     for _ in range(context.rounds):
         plain.at_once("lose")
         plain.in_turn("crash")
         plain.at_once("freeze")
         plain.in_turn("switch")
-        plain.in_turn("restart", subjects[:1])
-    method = METHOD.format(**patience, patroni=version() if context.has_rivals else "")
-    found = {"rows": plain.rows(LIMITS), "method": method, "plots": [plain.plot()]}
-    if not context.is_quick:
-        for subject in subjects:
-            subject.tighten()
-        tight = Series(context, subjects, patience)
-        for _ in range(context.rounds):
-            tight.at_once("lose")
-            tight.in_turn("crash")
-            tight.at_once("freeze")
-        found["tables"] = {TIGHTENED: tight.rows(TIGHTENED_LIMITS)}
-        plain.count(tight)
-    found["rows"] += plain.losses()
-    return found
+        plain.in_turn("restart", plain.subjects[:1])
+    method = METHOD.format(**plain.patience, patroni=version() if context.has_rivals else "")
+    return {"rows": plain.rows(LIMITS) + plain.losses(), "method": method, "plots": [plain.plot()]}
 
 
 class Series:
@@ -101,10 +89,6 @@ class Series:
                 self.failed.setdefault(event, {}).setdefault(way, []).append(outage.failed[way])
         seen = ", ".join(f"{way} {gap:.2f}" for outage in outages for way, gap in outage.gaps.items())
         self.context.say(f"{EVENTS[event]}: {seen}")
-
-    def count(self, other):
-        for is_freeze, lost in other.lost.items():
-            self.lost[is_freeze].update(lost)
 
     def rows(self, limits):
         found = []

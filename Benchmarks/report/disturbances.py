@@ -27,7 +27,8 @@ SECONDS = 2400
 KEEPS_USER = True
 METHOD = """Every disturbance ends by itself, and hits both products at the same time: all packets are dropped, a volume is frozen as for a
 snapshot, or all processes are stopped as when their host is migrated. The primary has {sessions} idle sessions on each route, an unlogged
-table with {rows} rows, and the client of the section above. Patroni is version {patroni}. Losses are summed over all rounds."""
+table with {rows} rows, and the client of the section above. Patroni is version {patroni}. Losses are summed over all
+disturbances and rounds."""
 IDLE_SESSIONS, UNLOGGED_ROWS = 10, 100
 # A product may still react for so many seconds after a disturbance.
 AFTERMATH = 5
@@ -73,20 +74,24 @@ def measure(context: Context) -> dict[str, Any]:
                     losses.setdefault(name, {}).setdefault(route, []).append(loss)
                     context.say(f"{name}: {route}: {loss}")
     method = METHOD.format(sessions=IDLE_SESSIONS, rows=UNLOGGED_ROWS, patroni=version() if context.has_rivals else "")
-    return {"rows": [line for name, routes in losses.items() for line in rows(name, routes)], "method": method}
+    return {"rows": list(rows(losses)), "method": method}
 
 
-def rows(name: str, routes: dict[str, list[Loss]]) -> Iterator[dict[str, Any]]:
-    gaps = {route: [loss.write_gap for loss in losses] for route, losses in routes.items()}
-    yield row(f"{name}: write downtime", "s", gaps.pop("pgbastion"), gaps)
+def rows(losses: dict[str, dict[str, list[Loss]]]) -> Iterator[dict[str, Any]]:
+    by_route: dict[str, list[Loss]] = {}
+    for name, routes in losses.items():
+        gaps = {route: [loss.write_gap for loss in found] for route, found in routes.items()}
+        yield row(f"write downtime, {name}", "s", gaps.pop("pgbastion"), gaps)
+        for route, found in routes.items():
+            by_route.setdefault(route, []).extend(found)
     for field, label in (
         ("restarts", "restarts and failovers"),
         ("sessions", "sessions lost"),
         ("unlogged_rows", "unlogged rows lost"),
         ("acknowledged_rows", "acknowledged rows lost"),
     ):
-        sums = {route: sum(getattr(loss, field) for loss in losses) for route, losses in routes.items()}
-        yield row(f"{name}: {label}", "", sums.pop("pgbastion"), sums, must=0)
+        sums = {route: sum(getattr(loss, field) for loss in found) for route, found in by_route.items()}
+        yield row(label, "", sums.pop("pgbastion"), sums, must=0)
 
 
 def as_root(*command: object) -> None:

@@ -40,8 +40,8 @@ def is_kept(one, limit):
     return value >= limit * 0.999 if one["higher"] else value <= limit * 1.001
 
 
-def curve(name, title, across, up, lines, logarithmic=False):
-    """A plot. lines: by name, pairs of a place on the horizontal axis and the values measured there"""
+def curve(name, title, across, up, lines):
+    """A series. lines: by name, pairs of a place on the horizontal axis and the values measured there"""
     return {
-        "name": name, "title": title, "across": across, "up": up, "logarithmic": logarithmic,
+        "name": name, "title": title, "across": across, "up": up,
         "lines": {line: [[place, summary(values)] for place, values in points] for line, points in lines.items()}}

@@ -93,4 +93,4 @@ def commits(context):
         # One commit may meet a flush of somebody else: the least and the most are those of nine in ten.
         points.append((entries, sorted(took)[len(took) // 20 : -len(took) // 20]))
     step.close()
-    return curve("commits", "Time of a commit against the length of the log", "entries of the log", "milliseconds", {"pgbastion": points}, True)
+    return curve("commits", "Time of a commit against the length of the log", "entries of the log", "milliseconds", {"pgbastion": points})

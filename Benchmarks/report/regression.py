@@ -110,7 +110,7 @@ def main(arguments: Sequence[str]) -> int:
         found: dict[str, Any] = json.loads((results / "regression.json").read_text())
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-    print(table(found["rows"]), source(found, found), sep="\n")
+    print(table(found["rows"]), source(found), sep="\n")
     return 0 if all(is_kept(one, LIMIT) for one in found["rows"]) else 1
 
 

@@ -1,4 +1,4 @@
-"""Plots as SVG, readable on light and dark pages: bars of outages, and curves."""
+"""Bars of outages as SVG, readable on light and dark pages."""
 
 import math
 from xml.sax.saxutils import escape
@@ -64,42 +64,6 @@ def bars(title, unit, groups):
     drawing.add(*body)
     drawing.add(text(left + ticks[-1] * scale / 2, at + 30, unit, "middle", "soft"), *(legend(names) if len(names) > 1 else []))
     return drawing.end(at + 44)
-
-
-def curves(title, across, up, lines, logarithmic=False):
-    """lines: by name, pairs of a place on the horizontal axis and a summary of what was measured there; one that never ended is left out"""
-    lines = {name: [(place, one) for place, one in points if one["most"] < math.inf] for name, points in lines.items()}
-    names, left, right, top, height = list(lines), 70, 26, legend_height(lines) + 52, 230
-    places = sorted({place for points in lines.values() for place, _ in points})
-    ticks = nice(max((one["most"] for points in lines.values() for _, one in points), default=0))
-    low, high = (places[0], places[-1]) if places else (0, 0)
-    width = WIDTH - left - right - 2 * MARGIN
-
-    def x(place):
-        part = (math.log(place / low) / math.log(high / low) if logarithmic else (place - low) / (high - low)) if high > low else 0.5
-        return left + 14 + part * (width - 14)
-
-    def y(value):
-        return top + height * (1 - value / ticks[-1])
-
-    drawing = Drawing(title)
-    for tick in ticks:
-        drawing.add(line(left, y(tick), left + width, y(tick), "grid"), text(left - 8, y(tick) + 4, plain(tick), "end", "soft"))
-    for place in places:
-        drawing.add(line(x(place), top + height, x(place), top + height + 5, "span"))
-        drawing.add(text(x(place), top + height + 20, f"{place:,}", "middle", "soft"))
-    for index, (name, points) in enumerate(lines.items()):
-        colour = COLOURS[index % len(COLOURS)]
-        path = " ".join(f"{x(place):.1f},{y(one['median']):.1f}" for place, one in points)
-        drawing.add(f'<polyline class="line {colour}" points="{path}"/>')
-        for place, one in points:
-            drawing.add(line(x(place), y(one["least"]), x(place), y(one["most"]), "span"))
-            drawing.add(f'<circle class="dot {colour}" cx="{x(place):.1f}" cy="{y(one["median"]):.1f}" r="4"/>')
-    drawing.add(text(left + width / 2, top + height + 42, across, "middle", "soft"))
-    middle = top + height / 2
-    drawing.add(f'<text class="soft" text-anchor="middle" transform="translate(20 {middle:.0f}) rotate(-90)">{escape(up)}</text>')
-    drawing.add(*(legend(names) if len(names) > 1 else []))
-    return drawing.end(top + height + 56)
 
 
 class Drawing:

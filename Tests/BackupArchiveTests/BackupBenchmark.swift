@@ -6,7 +6,7 @@ import Testing
 
 @testable import BackupArchive
 
-/// docs/performance.md#backup-and-restore, on a synthetic state: `PGBASTION_BENCHMARK_BYTES` says how large (`make bench-backup`).
+/// Benchmarks/README.md, on a synthetic state: `PGBASTION_BENCHMARK_BYTES` says how large (`make bench-backup`).
 @Suite(.enabled(if: getenv("PGBASTION_BENCHMARK_BYTES") != nil)) struct BackupBenchmark {
     private let folder = Folder()
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftIO
 
-/// docs/performance.md: `PGBASTION_BENCHMARK_CONNECTIONS` says how many of each kind, for example 400.
+/// Benchmarks/README.md: `PGBASTION_BENCHMARK_CONNECTIONS` says how many of each kind, for example 400.
 @Suite(.serialized, .enabled(if: getenv("PGBASTION_BENCHMARK_CONNECTIONS") != nil)) struct ProofBenchmark {
     @Test func `a connection that proves the secret costs at most 2 ms of processor time more than a plain one`() async throws {
         let count = getenv("PGBASTION_BENCHMARK_CONNECTIONS").flatMap { Int(String(cString: $0)) } ?? 400
