@@ -54,14 +54,15 @@ check: ## the quick loop: lint of the changed files, the pure targets' tests and
 	.build/check/debug/pgbastionPackageTests.xctest --testing-library swift-testing --verbosity -1
 	Tests/simulate.sh .build/check/debug/pgbastion-simulate 50
 
-test: setup ## what CI runs: the checks of the source, then the build and every test that is marked short
+test: setup $(PATRONI:%=.build/patroni-%) ## what CI runs: the checks of the source, then the build and every test that is marked short
 	SWIFT="$(SWIFT)" /usr/bin/python3 -B -m pytest -q Tests -m source
 	@$(MAKE) --no-print-directory program lab-package
 	$(PYTEST) -m short --build "$(BUILD_TESTS)"
 
-test-long: setup program lab-package ## all other tests; after an interruption it skips what has passed at this commit
+test-long: setup program lab-package $(PATRONI:%=.build/patroni-%) ## all other tests; after an interruption it skips what has passed at this commit
 	@$(INSTALL) $(LONG_TEST_PACKAGES)
 	$(PYTEST) -m "not short and not source" --resume --build "$(BUILD_TESTS)"
+	$(if $(OLD_PROGRAM),Tests/Recovery/runbook_table.py)
 
 test-%: setup program lab-package $(PATRONI:%=.build/patroni-%) ## the tests with a marker of Tests/pytest.ini: make test-recovery K=membership
 	@$(INSTALL) $(LONG_TEST_PACKAGES)
@@ -136,8 +137,8 @@ bench: setup program ## outages as a client sees them; Benchmarks/README.md has 
 	$(PROGRAM) sandbox measure --rounds $(ROUNDS)
 
 bench-report: ROUNDS = 3
-bench-report: setup program $(if $(SECTIONS),$(filter tests,$(SECTIONS:archive=tests)),tests) ## beside the rivals; writes docs/performance.md
-	$(RELEASE_BUILD) --product pgbastion-raftstep
+bench-report: setup program $(filter tests,$(SECTIONS:archive=tests)) ## beside the rivals; writes docs/performance.md
+	$(if $(filter consensus growth,$(SECTIONS)),$(RELEASE_BUILD) --product pgbastion-raftstep)
 	sh Benchmarks/report/install.sh
 	$(AS_ROOT) python3 Benchmarks/report $(if $(QUICK),--quick) --rounds $(ROUNDS) $(SECTIONS)
 

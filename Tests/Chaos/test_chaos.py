@@ -7,7 +7,8 @@ import pytest
 from chaos import SubscribedChaos
 from Lab.marks import numbers, short
 
-(MINUTES,), (SEED,), (FIRST_ROUND,) = numbers("MINUTES", [10]), numbers("SEED", [random.randrange(1_000_000)]), numbers("FIRST_ROUND", [0])
+(MINUTES,), (FIRST_ROUND,) = numbers("MINUTES", [10]), numbers("FIRST_ROUND", [0])
+SEED = numbers("SEED", [random.randrange(1_000_000)])[0]
 
 
 @pytest.mark.chaos

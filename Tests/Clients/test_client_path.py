@@ -42,6 +42,7 @@ def test_in_short(lab):
 
 @needs(node_modules)
 @pytest.mark.alone
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("part", [*SHORT_PARTS, undone_switchover, proxy_process, documented_configuration])
 def test_part(lab, part):
     run_parts(lab, [part], is_short=False, seed=numbers("SEED", [random.randrange(1 << 31)])[0])

@@ -21,6 +21,9 @@ from .namespaces import inside, make_mounts_private
 RESULTS = SOURCE / ".build/test-results"
 DEFAULT_TIMEOUT = 1800
 SHOWN_LINES = 120
+# Who has started the tests with sudo, and keeps owning what is built and recorded.
+IS_UNDER_SUDO = os.geteuid() == 0 and SOURCE.stat().st_uid == int(os.environ.get("SUDO_UID", -1))
+CALLER = {"user": SOURCE.stat().st_uid, "group": SOURCE.stat().st_gid} if IS_UNDER_SUDO else {}
 
 
 class Scheduler:
@@ -40,6 +43,7 @@ class Scheduler:
         return RESULTS / re.sub(r"[^\w.-]+", "_", item.nodeid.replace(".py::", ".")).strip("_")
 
     def run(self) -> None:
+        os.umask(0o022)
         RESULTS.mkdir(parents=True, exist_ok=True)
         self.record = RESULTS / f"passed-{_source_state()}" if self.options.resume else None
         passed = set(self.record.read_text().splitlines()) if self.record and self.record.exists() else set()
@@ -51,7 +55,7 @@ class Scheduler:
         signal.signal(signal.SIGTERM, signal.default_int_handler)
         try:
             if self.options.build:
-                self.build = subprocess.Popen(self.options.build, shell=True, cwd=SOURCE, stdin=subprocess.DEVNULL)
+                self.build = subprocess.Popen(self.options.build, shell=True, cwd=SOURCE, stdin=subprocess.DEVNULL, **CALLER)
             self.prepare(waiting)
             while waiting or self.running:
                 while item := self.next_of(waiting):
@@ -63,6 +67,8 @@ class Scheduler:
                 os.kill(process, signal.SIGTERM)
             for process in self.running:
                 os.waitpid(process, 0)
+            for path in [RESULTS, *RESULTS.glob("Suites_*")] if CALLER else []:
+                shutil.chown(path, **CALLER)
 
     def prepare(self, items: list[pytest.Item]) -> None:
         for download in dict.fromkeys(mark.args[0] for item in items for mark in item.iter_markers("needs")):
@@ -70,7 +76,6 @@ class Scheduler:
         with_lab = [item for item in items if "lab" in item.fixturenames]
         if with_lab and os.geteuid() != 0:
             raise pytest.UsageError("a lab is made of namespaces: run the tests as root")
-        os.umask(0o022)
         if any(not item.get_closest_marker("loopback") for item in with_lab):
             if not (package := self.options.package or next(SOURCE.glob(".build/lab-package/pgbastion_*.deb"), None)):
                 raise pytest.UsageError("there is no package: run `make lab-package`, or name one with --package")

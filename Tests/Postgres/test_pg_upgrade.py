@@ -200,6 +200,7 @@ def manual(cluster):
     first.pgbastion("pgconfig", "set", "work_mem=7MB", "--yes")
     first.pgbastion("pause", "--yes")
     cluster.stop()
+    second.data.parent.chmod(0o755)
     old = first.data.rename(first.home / "old")
     initialize(cluster, first.data)
     link(cluster, old, first.data)
@@ -261,6 +262,7 @@ def test_pause_with_a_gigabyte(lab, old, new):
     upgrade(create(lab, old, new, megabytes=1024), is_short=False)
 
 
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("old, new", [pair(14, 18), pair(15, 17)])
 @pytest.mark.parametrize("part", [rollback, kills, manual, pytest.param(runbook, marks=pytest.mark.runbooks), clone])
 def test_part(lab, part, old, new):

@@ -55,12 +55,15 @@ def test_rolling_upgrade(lab):
         old.write_bytes((lzma.decompress if OLD_PROGRAM.endswith(".xz") else bytes)(Path(OLD_PROGRAM).read_bytes()))
         old.chmod(0o755)
     first, ledger = cluster.nodes[0], Ledger("upgraded")
-    first.initdb()
     cluster.program = old
     cluster.start()
     cluster.program = new
-    first.ask("CREATE TABLE upgraded (number int PRIMARY KEY)")
-    writers = [Writer(ledger, partial(Session, node.proxy, user="postgres")) for node in cluster.nodes]
+    for node in cluster.nodes:
+        rules = node.data / "pg_hba.conf"
+        rules.write_text("host postgres writer samehost trust\n" + rules.read_text())
+        node.ask("SELECT pg_reload_conf()")
+    first.ask("CREATE ROLE writer LOGIN; CREATE TABLE upgraded (number int PRIMARY KEY); ALTER TABLE upgraded OWNER TO writer")
+    writers = [Writer(ledger, partial(Session, node.proxy, user="writer")) for node in cluster.nodes]
     for writer in writers:
         writer.start()
     postmasters = [node.postmaster() for node in cluster.nodes]
