@@ -23,7 +23,8 @@ import Testing
     @Test func `RA10 and DE4 still decide after their decision records were dropped`() throws {
         var state = state(level: FeatureLevel.recordedCauses)
         state.decisions = []
-        #expect(state.isReplacingNode && state.wasStartedForFault(try #require(state.operation)))
+        let operation = try #require(state.operation)
+        #expect(state.isReplacingNode && state.wasStartedForFault(operation))
     }
 
     @Test func `RA20 a lower feature level stores no new field, and decides alike`() throws {
