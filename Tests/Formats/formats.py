@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Fails when a stored or wire format changes while the version stays the same.
 
-The formats are the Codable declarations that ROOTS lead to. Each version has a recording of them in this directory, which is never
-rewritten once it is released. After giving the program a new version, and naming it in docs/upgrading.md, make its recording with
---record.
+The formats are the Codable declarations that ROOTS lead to. This directory has their recording for the current version, which is never
+rewritten once it is released. After giving the program a new version, and naming it in docs/upgrading.md, replace the recording with
+--record: that commit's diff shows what has changed between the versions.
 """
 
 import difflib
@@ -82,6 +82,8 @@ def main() -> int:
     if not recording.exists():
         if sys.argv[1:] != ["--record"]:
             sys.exit(f"formats: version {version} has no recording; make it with {Path(__file__).name} --record")
+        for earlier in HERE.glob("*.txt"):
+            earlier.unlink()
         recording.write_text(present)
     if changes := list(difflib.unified_diff(recording.read_text().splitlines(), present.splitlines(), version, "source", n=0, lineterm="")):
         print(*changes, f"✘ Test run: a format has changed since {version}; see docs/handbook.md#change-a-stored-or-wire-format", sep="\n")
