@@ -89,7 +89,7 @@ struct ArchiveUnpacking {
 
         func finish() throws(BastionError) {
             defer { current = nil }
-            guard current?.flush() ?? true else { throw ArchiveUnpacking.failed("fsync", "\(directory)/\(paths.last ?? "")") }
+            guard current?.flushAndClose() ?? true else { throw ArchiveUnpacking.failed("fsync", "\(directory)/\(paths.last ?? "")") }
         }
 
         /// What was not verified to its end does not stay.

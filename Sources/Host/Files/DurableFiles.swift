@@ -39,7 +39,7 @@ extension DurableWriting {
         guard errno == EACCES || errno == EPERM, let file = OpenFile(path, flags: O_WRONLY) else { throw error }
         // The new text first, then the end of the old one is cut off: a full disk leaves something to read.
         guard file.write(bytes), file.truncate(to: bytes.count) else { throw failure("could not write", path) }
-        guard file.flush() else { throw flushFailure(path) }
+        guard file.flushAndClose() else { throw flushFailure(path) }
     }
 
     package static func write(_ text: String, to link: String, mode: mode_t = 0o600, lasting: Bool = true) throws(BastionError) {
@@ -60,7 +60,7 @@ extension DurableWriting {
         guard let file = OpenFile(creating: path) else { throw failure("could not create", path) }
         do throws(BastionError) {
             try fill(file)
-            guard file.flush() else { throw failure("could not flush", path) }
+            guard file.flushAndClose() else { throw failure("could not flush", path) }
         } catch {
             FileEntry(path).delete()
             throw error

@@ -1,10 +1,12 @@
 import CLinux
 import Glibc
+import Synchronization
 
 /// A file descriptor that is closed with this object, and that no child process inherits.
 /// After false or nil, `SystemError.last` has the cause.
 package final class OpenFile: Sendable {
     package let descriptor: Int32
+    private let isClosed: Atomic<Bool> = Atomic(false)
 
     private init(owning descriptor: Int32) { self.descriptor = descriptor }
 
@@ -40,7 +42,7 @@ package final class OpenFile: Sendable {
 
     deinit {
         let cause = errno
-        close(descriptor)
+        if !isClosed.load(ordering: .relaxed) { close(descriptor) }
         errno = cause
     }
 
@@ -87,6 +89,9 @@ package final class OpenFile: Sendable {
         while fsync(descriptor) != 0 { if errno != EINTR { return false } }
         return true
     }
+
+    /// The last use of a written file. A network file system may report a failed write only when the file is closed.
+    package func flushAndClose() -> Bool { !isClosed.exchange(true, ordering: .relaxed) && pgb_close_durably(descriptor) == 0 }
 
     /// Of an open directory.
     package func makeSubdirectory(named name: String) -> Bool { mkdirat(descriptor, name, 0o700) == 0 }

@@ -66,7 +66,7 @@ package struct TreeDeleter: Sendable {
         // A log that root creates must stay writable for the daemon.
         if geteuid() == 0, let owner = FileOwner(of: Paths.parent(of: logFile)) { created?.setOwner(owner) }
         guard let file = created ?? OpenFile(logFile, flags: flags) else { return false }
-        return file.write(Array(line.utf8)) && file.flush()
+        return file.write(Array(line.utf8)) && file.flushAndClose()
     }
 
     private static func refusal(path: String, cause: String) -> BastionError {
