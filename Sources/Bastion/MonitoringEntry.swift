@@ -42,11 +42,9 @@ package enum MonitoringEntry {
         defer { TreeDeleter.deleteTemporary(directory: directory) }
         _ = try export(to: directory)
         let arguments = ["test", "rules", "\(directory)/\(MonitoringFiles.testsName)"]
-        let cases = MonitoringFiles.examples
-        if let text = await OutsideProgram.output(program, arguments, within: .seconds(120)) {
-            return TestOutcome(passed: true, text: text, cases: cases)
-        }
-        let text = await OutsideProgram.text(program, arguments, within: .seconds(120)) ?? "promtool did not end"
-        return TestOutcome(passed: false, text: text, cases: cases)
+        // promtool needs over 30 s of CPU time, and the node may be busy.
+        let outcome = try await ExternalTool(program: program, timeout: .seconds(600)).run(arguments)
+        let lines = String(decoding: outcome.output, as: UTF8.self).split(separator: "\n").map(String.init) + outcome.errorLines
+        return TestOutcome(passed: outcome.exitStatus == 0, text: lines.joined(separator: "\n"), cases: MonitoringFiles.examples)
     }
 }

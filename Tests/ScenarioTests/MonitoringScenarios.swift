@@ -38,7 +38,7 @@ extension ScenarioTests.Monitoring {
         @Test func `alerts export writes the shipped files, and promtool passes them (M06)`() async throws {
             try await monitored("alerts") { sandbox in
                 // promtool computes for half a minute on a slow processor, which it shares with other tests.
-                let tested = Shell.run("'\(sandbox.program)' alerts test < /dev/null", limit: .seconds(300))
+                let tested = Shell.run("'\(sandbox.program)' alerts test < /dev/null", limit: .seconds(660))
                 try hold(tested.status == 0 && tested.output.contains("all passed"), tested.output + tested.errors)
                 let directory = "/tmp/pgbastion-test-\(getpid())-alerts"
                 let script = """
