@@ -1,6 +1,7 @@
 import Dispatch
 import FoundationEssentials
 import Glibc
+import Host
 import Synchronization
 
 extension Terminal {
@@ -19,7 +20,7 @@ extension Terminal {
             pause: { duration in
                 do { try await Task.sleep(for: duration) } catch { return }
             },
-            interruption: awaitInterrupt, isTerminated: { wasTerminated.load(ordering: .relaxed) }, page: page)
+            interruption: awaitInterrupt, isTerminated: { wasTerminated.load(ordering: .relaxed) }, page: { Pager.show(text: $0, with: $1) })
     }
 
     /// Why standard output could not be written, such as a full disk; nil if it could.
@@ -48,13 +49,6 @@ extension Terminal {
             return nil
         }
         return Size(columns: Int(window.ws_col), rows: Int(window.ws_row))
-    }
-
-    /// The pager is a command line as in every other program that honours PAGER.
-    private static func page(_ text: String, _ pager: String) -> Bool {
-        guard let stream = popen(pager, "w") else { return false }
-        fputs(text, stream)
-        return pclose(stream) == 0
     }
 
     private static let wasTerminated = Atomic<Bool>(false)

@@ -11,20 +11,15 @@ import Testing
 
 @testable import Backups
 @testable import LocalNode
+@testable import Recovery
 @testable import RunbookHost
 
 /// `backup ...` on the directory of a stopped daemon, and what is read from it (P11).
 @Suite struct BackupCommandsTests {
     private let folder = StoppedNode()
 
-    private func commands() -> BackupCommands {
-        BackupCommands(
-            configurationPath: folder.path("pgbastion.yaml"),
-            connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
-    }
-
     private func run(_ operation: String, _ fields: [(String, JSONValue)] = [], dryRun: Bool = false) async throws -> OperationResult {
-        try await commands().run(operation, input: .record(fields), dryRun: dryRun)
+        try await folder.run(operation, fields, dryRun: dryRun)
     }
 
     private func create(_ fields: [(String, JSONValue)] = []) async throws -> OperationResult {
@@ -154,6 +149,18 @@ final class StoppedNode: Sendable {
         mkdir(directory, 0o700)
     }
     deinit { Files.removeTree(directory) }
+
+    /// A backup operation, without a daemon.
+    func run(_ operation: String, _ fields: [(String, JSONValue)], dryRun: Bool = false) async throws -> OperationResult {
+        let commands = BackupCommands(
+            configurationPath: path("pgbastion.yaml"),
+            connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
+        guard operation == BackupOperations.drill.name else {
+            return try await commands.run(operation, input: .record(fields), dryRun: dryRun)
+        }
+        let input = try JSONText.decode(BackupDrillInput.self, from: .record(fields))
+        return try OperationResult(try await BackupDrill(input: input, commands: commands).run())
+    }
 
     func path(_ name: String) -> String { name.isEmpty ? directory : "\(directory)/\(name)" }
 

@@ -11,14 +11,8 @@ import Testing
 @Suite struct BackupOutcomeTests {
     private let folder = StoppedNode()
 
-    private var commands: BackupCommands {
-        BackupCommands(
-            configurationPath: folder.path("pgbastion.yaml"),
-            connect: { () throws(BastionError) in throw BastionError(.unavailable, "no daemon runs in this test") }, note: { _ in })
-    }
-
     private func run(_ operation: String, _ fields: [(String, JSONValue)] = []) async throws -> OperationResult {
-        try await commands.run(operation, input: .record(fields), dryRun: false)
+        try await folder.run(operation, fields)
     }
 
     private func create(_ fields: [(String, JSONValue)] = []) async throws -> OperationResult {

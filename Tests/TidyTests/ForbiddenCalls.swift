@@ -47,7 +47,7 @@ struct ForbiddenCall: Sendable {
             name: "direct file call",
             pattern: #"(?:^|[^.\w]|Glibc\.)(?:openat|fopen|opendir|mkdir|mkdirat|mkdtemp|mkstemp|rmdir|unlink|unlinkat|symlink|readlink"#
                 + #"|realpath|[lf]?stat|statvfs|f?chmod|[lf]?chown|flock|ftruncate|pgb_(?:write_durably|fsync_path|create_file))\("#
-                + #"|\bopen\(.*\bO_[A-Z]+|\b[FRWX]_OK\b|(?:^|[^.\w])rename\(|FileManager|contentsOf: URL|\(to: URL"#,
+                + #"|\bopen\(.*\bO_[A-Z]+|\b[FRWX]_OK\b|(?:^|[^.\w])rename\([^_]|FileManager|contentsOf: URL|\(to: URL"#,
             place: .aboveHost, instead: "`Files`, `FileEntry`, `OpenFile`, `FileStatus` or `DurableFiles` of Host"),
         ForbiddenCall(
             name: "direct process call",

@@ -35,7 +35,12 @@ import Testing
             "Date()": (["Date()"], ["Date(timeIntervalSince1970: 0)", "myDate()"]),
             "unseeded randomness": (["Int.random(in: 0..<1)"], ["Int.random(in: 0..<1, using: &generator)"]),
             "recursive deletion": (["try FileManager.default.removeItem(atPath: p)"], ["list.removeAll()"]),
-            "rmdir": (["Glibc.rmdir(path)", "unlinkat(d, name, AT_REMOVEDIR)"], ["mkdir(path, 0o700)"]),
+            "rmdir": (["entry.deleteEmptyDirectory()", "root.deleteEntry(at: p, isDirectory: true)"], ["entry.delete()"]),
+            "direct file call": (
+                ["Glibc.rmdir(path)", "unlinkat(d, name, AT_REMOVEDIR)", "open(p, O_RDONLY)", "access(p, R_OK)", "rename(a, b)"],
+                ["store.rename(a, to: b)", "func rename(_ name: String)", "lookup.open(found: f)"]
+            ),
+            "direct process call": (["kill(pid, 9)", "Glibc.fork()", "popen(c, m)"], ["func kill(_ node: Node)", "sandbox.kill(node)"]),
             "Task.sleep in tests": (["try await Task.sleep(for: d)"], ["Task.yield()"]),
         ]
         for rule in ForbiddenCall.all {

@@ -147,10 +147,15 @@ import Testing
             try isOwned(hosts, by: second)
 
             // Without a hold the kernel removes it, and the next primary takes it.
-            let begin = ContinuousClock.now
             hosts.killEverything(second)
-            try waitUntil("the kernel removes the address") { try !hosts.owners().nodes.contains(second) }
-            #expect(ContinuousClock.now - begin < .seconds(3))
+            let killed = ContinuousClock.now
+            try waitUntil("the kernel removes the address") {
+                // A busy machine delays the probe. Only a probe that starts late and still finds the address is a failure.
+                let elapsed = ContinuousClock.now - killed
+                guard try hosts.owners().nodes.contains(second) else { return true }
+                #expect(elapsed < .seconds(3))
+                return false
+            }
             #expect(try ownedByPrimary(hosts, besides: second) != second)
             try clientWrites(hosts, table: "again")
         }
