@@ -91,7 +91,11 @@ package final class OpenFile: Sendable {
     }
 
     /// The last use of a written file. A network file system may report a failed write only when the file is closed.
-    package func flushAndClose() -> Bool { !isClosed.exchange(true, ordering: .relaxed) && pgb_close_durably(descriptor) == 0 }
+    package func flushAndClose() -> Bool {
+        guard flush() else { return false }
+        isClosed.store(true, ordering: .relaxed)
+        return close(descriptor) == 0 || errno == EINTR
+    }
 
     /// Of an open directory.
     package func makeSubdirectory(named name: String) -> Bool { mkdirat(descriptor, name, 0o700) == 0 }
