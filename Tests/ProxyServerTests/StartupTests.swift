@@ -46,6 +46,7 @@ import Testing
     @Test func `garbage is answered with 08P01 and the port goes on (fuzz, 200 seeds)`() async throws {
         try await ProxyFixture.run { fixture in
             fixture.proxy.apply(fixture.table())
+            fixture.servers[0].record.update { $0.closesWhenInputEnds = true }
             for seed in UInt64(1)...200 {
                 var random = SeededGenerator(seed: seed)
                 let bytes = random.packet()

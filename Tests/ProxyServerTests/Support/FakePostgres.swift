@@ -16,6 +16,8 @@ struct FakePostgres: Sendable {
         var inputsClosed = 0
         /// It accepts connections and answers nothing.
         var isSuspended: Bool = false
+        /// As PostgreSQL does; otherwise a session can still answer.
+        var closesWhenInputEnds: Bool = false
     }
     let name: NodeName
     let record: Watched<Record>
@@ -78,7 +80,7 @@ private final class FakeSession: ChannelInboundHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         guard let event = event as? ChannelEvent, event == .inputClosed else { return }
         record.update { $0.inputsClosed += 1 }
-        if !isStarted || isEncrypted { context.close(promise: nil) }
+        if !isStarted || isEncrypted || record.value.closesWhenInputEnds { context.close(promise: nil) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
