@@ -185,8 +185,12 @@ extension BackupRepository {
         guard FileEntry(temporary).makeSymbolicLink(to: newest.name) else { throw DurableFiles.failure("could not create", temporary) }
         let (plain, encrypted) = (BackupRepository.latestName, BackupRepository.latestName + ArchiveName.encryptedSuffix)
         let isEncrypted = ArchiveName.isEncrypted(newest.name)
-        defer { FileEntry(temporary).delete() }
-        try DurableFiles.move(temporary, to: path(isEncrypted ? encrypted : plain), flushes: false)
+        do throws(BastionError) {
+            try DurableFiles.move(temporary, to: path(isEncrypted ? encrypted : plain), flushes: false)
+        } catch {
+            FileEntry(temporary).delete()
+            throw error
+        }
         // The other link would point to an outdated archive. A regular file of that name is the operator's.
         let other = path(isEncrypted ? plain : encrypted)
         if FileStatus(ofEntry: other)?.kind == .link { try DurableFiles.remove(other, flushes: false) }
