@@ -142,6 +142,10 @@ class Scheduler:
         if (results / "reports.json").exists():
             data = json.loads((results / "reports.json").read_text())
             reports = [self.config.hook.pytest_report_from_serializable(config=self.config, data=each) for each in data]
+            for report in reports:
+                # JSON has no tuples, and pytest's summary insists on one.
+                if report.skipped:
+                    report.longrepr = tuple(report.longrepr)
         else:
             reports = [pytest.TestReport(item.nodeid, item.location, {}, "failed", "its process ended without a result", "call")]
         for report in [report for report in reports if report.failed][:1]:
