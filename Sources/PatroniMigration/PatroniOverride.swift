@@ -23,6 +23,11 @@ struct PatroniOverride: Sendable {
         return PatroniOverride(key: "synchronous_mode", temporary: false, isInEffect: isOff, dynamic: dynamic)
     }
 
+    static func strictModeOff(in dynamic: JSONValue) -> PatroniOverride {
+        let key: String = "synchronous_mode_strict"
+        return PatroniOverride(key: key, temporary: false, isInEffect: dynamic[key]?.isOn != true, dynamic: dynamic)
+    }
+
     private init(key: String, temporary: Bool, isInEffect: Bool, dynamic: JSONValue) {
         self.key = key
         self.temporary = .bool(temporary)

@@ -86,11 +86,16 @@ struct RollBack {
     private func renewSynchronousStandbys(off: PatroniOverride, source: PatroniSource, configFile: String) async throws(BastionError) {
         let api: PatroniAPI = try PatroniAPI(local: source.local)
         let hint: String = "let this node change Patroni's configuration (restapi.allowlist), then repeat this step"
+        // In strict mode Patroni would begin with `*`, which overrides the held names and waits for one standby only.
+        let strictOff: PatroniOverride = .strictModeOff(in: source.dynamic)
+        let suspendsStrictMode: Bool = try site.files(configFile: configFile).holdsStandbyNames && strictOff.original.isOn
         try await api.patch(change: off.applyingPatch, hint: hint)
+        if suspendsStrictMode { try await api.patch(change: strictOff.applyingPatch, hint: hint) }
         try await waitForStandbys(areChosen: false, configFile: configFile)
         try await site.asServiceUser { () throws(BastionError) in try site.files(configFile: configFile).deleteOverride() }
         try await api.patch(change: off.restoringPatch, hint: hint)
         try await waitForStandbys(areChosen: true, configFile: configFile)
+        if suspendsStrictMode { try await api.patch(change: strictOff.restoringPatch, hint: hint) }
     }
 
     private func waitForStandbys(areChosen: Bool, configFile: String) async throws(BastionError) {
