@@ -42,11 +42,15 @@ class Client(threading.Thread):
         self.is_over = False
         self.error = None
         self.errors: list[str] = []
+        # Those of `errors` that came after a login.
+        self.session_errors: list[str] = []
 
     def run(self):
         while not self.is_over:
+            is_logged_in = False
             try:
                 self.session = self.connect()
+                is_logged_in = True
                 with closing(self.session):
                     while not self.is_over:
                         is_last = self.turn()
@@ -56,6 +60,8 @@ class Client(threading.Thread):
             except (OSError, SQLError) as error:
                 self.error, self.session = error, None
                 self.errors.append(str(error))
+                if is_logged_in:
+                    self.session_errors.append(str(error))
                 time.sleep(max(0.1, 2 * self.pause))
 
     def connect(self) -> Session:

@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import time
+from contextlib import closing
 
 import pytest
 from Lab import SOURCE, expect
@@ -85,6 +86,15 @@ def initialize(cluster, directory):
         *(["--no-data-checksums"] if cluster.new_version >= 18 else []))
 
 
+def ends_with(session, state):
+    with closing(session):
+        try:
+            session.query("SELECT 1", 30)
+        except ConnectionError as error:
+            return str(error).startswith(state)
+    return False
+
+
 def upgrade(cluster, is_short):
     first, second, third = cluster.nodes
     first.pgbastion("pgconfig", "set", "work_mem=7MB", "--yes")
@@ -96,11 +106,15 @@ def upgrade(cluster, is_short):
     bare = None if is_short else bare_seconds(cluster)
     inode = (second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino
     writer = cluster.start_writer(third)
+    idle = writer.connect()
     run_page(cluster, "Check")
     run_page(cluster, "Upgrade")
     cluster.finish(writer)
     print(f"-- writes paused for {longest_pause([writer]):.1f} s", f"and bare pg_upgrade --link took {bare:.1f} s" if bare else "")
-    expect(not writer.errors, f"the client got errors: {writer.errors[:3]}")
+    # A session that was open at the hold ends, even before its first statement. No later one may fail.
+    is_one_open_session = len(writer.errors) == len(writer.session_errors) == 1 and writer.errors[0].startswith("57P01")
+    expect(not writer.errors or is_one_open_session, f"the client got errors: {writer.errors[:3]}")
+    expect(ends_with(idle, "57P01"), "a session from before the hold did not end with 57P01")
     cluster.verify(cluster.new_version, [first, second])
     expect((second.data / sql(second, "SELECT pg_relation_filepath('bulk')")).stat().st_ino == inode, "node2 has copied the table")
     expect(first.ask("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'") == "1", "commits wait for no replica")
