@@ -199,17 +199,45 @@ __attribute__((noreturn)) static void execute(const pgb_spawn_request *request, 
     _exit(127);
 }
 
-pid_t pgb_spawn(const pgb_spawn_request *request) {
+// `output` and `errors` are -1 to inherit them.
+static pid_t spawn(const pgb_spawn_request *request, int output, int errors) {
     pid_t parent = getpid();
     sigset_t all, before;
     // No handler of the parent may run in the child before its handlers are gone.
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t child = fork();
-    if (child == 0) execute(request, parent);
+    if (child == 0) {
+        if (output >= 0) dup2(output, 1);
+        if (errors >= 0) dup2(errors, 2);
+        execute(request, parent);
+    }
     int saved = errno;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     errno = saved;
+    return child;
+}
+
+pid_t pgb_spawn(const pgb_spawn_request *request) { return spawn(request, -1, -1); }
+
+pid_t pgb_spawn_piped(const pgb_spawn_request *request, int streams[2]) {
+    int output[2], errors[2];
+    if (pipe2(output, O_CLOEXEC) != 0) return -1;
+    if (pipe2(errors, O_CLOEXEC) != 0) {
+        close(output[0]);
+        close(output[1]);
+        return -1;
+    }
+    pid_t child = spawn(request, output[1], errors[1]);
+    close(output[1]);
+    close(errors[1]);
+    if (child < 0) {
+        close(output[0]);
+        close(errors[0]);
+        return -1;
+    }
+    streams[0] = output[0];
+    streams[1] = errors[0];
     return child;
 }
 

@@ -27,6 +27,8 @@ package enum FeatureLevel {
     package static let archivedTimelines: UInt32 = 5
     /// Why a failover was started and why a node was removed are fields of the state.
     package static let recordedCauses: UInt32 = 5
+    /// `PostgresUpgrade.expendableSlots`.
+    package static let expendableSlots: UInt32 = 5
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

@@ -54,6 +54,8 @@ package struct PostgresUpgrade: Sendable, Codable, Hashable {
     package var retained: NodeName?
     /// The upgrade is rolled back if it has not reached `promote` this long after clients were held.
     package var maxPauseMilliseconds: Int64 = PostgresUpgradeRequest.defaultMaxPause.inMilliseconds
+    /// Logical slots whose loss the operator has accepted: they are left behind if they have changes pending at the stop.
+    package var expendableSlots: [String]?
     package var oldSystemIdentifier: UInt64
     /// Set on entering `promote`.
     package var newSystemIdentifier: UInt64?
@@ -104,6 +106,8 @@ package enum PostgresUpgradeRequest: Sendable, Codable, Hashable {
     case rollBack(discardsWrites: Bool)
     case finalize
 
+    /// Among a node's problems by check: remarks that refuse nothing, one on each line.
+    package static let notesKey: String = "upgrade.notes"
     package static let defaultMaxPause: Duration = .seconds(600)
 }
 

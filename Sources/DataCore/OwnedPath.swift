@@ -30,6 +30,8 @@ package struct OwnedPath: Sendable, Hashable {
         case old = "pgbastion-upgrade-old"
         case new = "pgbastion-upgrade-new"
         case check = "pgbastion-upgrade-check"
+        /// Inside the old one.
+        case slots = "pgbastion-upgrade-slots"
     }
 
     package static let madeName: String = innerPrefix + "made"

@@ -51,6 +51,7 @@ package struct MachineInspection {
         result.rollbackCopy = await rollbackCopy()
         result.vip = vip(configuration)
         if let settings = configuration.postgresql { result.postgres = await postgres(settings, programs: configuration.programDirectory) }
+        if !isDaemon { result.postgres?.adoptionChanges = configuration.adoptionChanges }
         return result
     }
 

@@ -10,6 +10,7 @@ extension BastionNode {
         var table: RoutingTable = routing.table
         if replay.enforcesAccessRules(raft: raft) { table.enforcesAccess = true }
         emit(publisher.publish(route: table))
+        emit(publisher.publish(primaryDependencies: routing.primaryDependencies))
         let members: [NodeRecord] = knownMembers
         emit(publisher.publish(members: members, localMember: identity.memberID, isRestoring: state.barrier != nil))
         // RA14: a snapshot may have a CA that has been rotated since.

@@ -70,6 +70,7 @@ struct FactCollector {
         // A server that is down already has nothing to lose by a restart.
         assessment.restartObstacle = report?.facts?.server == nil ? nil : report?.facts?.readiness?.restartObstacle
         assessment.takeoverObstacle = report?.facts?.readiness?.promotionObstacle ?? replayObstacle(promoting: record.name)
+        assessment.difference = report?.facts?.readiness?.difference
         return assessment
     }
 

@@ -31,6 +31,8 @@ package enum NodeEffect: Sendable {
     case reply(id: UInt64, Result<ClusterReply, BastionError>)
     case readConfirmed(id: UInt64, Bool)
     case route(RoutingTable)
+    /// SE13: what this node compares its own with.
+    case primaryDependencies(DataDependencies)
     /// VI1: whether this node may have the virtual address, and until when.
     case virtualAddress(VirtualAddressOrder)
     case log(NodeEvent)

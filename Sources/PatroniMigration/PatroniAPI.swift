@@ -26,7 +26,9 @@ struct PatroniAPI: Sendable {
             keyFile: local.text(at: "\(section).keyfile") ?? local.text(at: "\(section).certfile"),
             isInsecure: local.member(at: "ctl.insecure")?.isOn == true)
         let login: JSONValue? = local.member(at: "ctl.authentication") ?? local.member(at: "restapi.authentication")
-        credentials = login?.text(at: "username").map { Secret("\($0):\(login?.text(at: "password") ?? "")") }
+        credentials =
+            login?.text(at: "username").map { Secret("\($0):\(login?.text(at: "password") ?? "")") }
+            ?? (local.text(at: "ctl.auth") ?? local.text(at: "restapi.auth")).map { Secret($0) }
     }
 
     package var address: String { own.description }

@@ -22,10 +22,12 @@ package struct PatroniImport: Sendable {
         let source: PatroniSource = try await PatroniSource.find(path: input.from, isOffline: input.offline == true)
         let translation: PatroniTranslation = try PatroniTranslation(source: source, file: file, overrides: input.set ?? [])
         let obstacles: [String] = translation.missing + source.obstacles
+        let changes: [String] = changes(translation, from: source)
         let written: [String] = input.write == true ? try write(translation, from: source) : []
+        let remarks: [String] = changes.map { "change: \(VisibleText.line($0))" } + obstacles.map { "obstacle: \($0)" }
         var result: OperationResult = OperationResult(
-            text: (report(translation, from: source) + obstacles.map { "obstacle: \($0)" } + written).joined(separator: "\n"),
-            data: data(translation, from: source, obstacles: obstacles),
+            text: (report(translation, from: source) + remarks + written).joined(separator: "\n"),
+            data: data(translation, from: source, obstacles: obstacles, changes: changes),
             names: translation.rows.filter { $0.status == .unsupported }.map(\.key), warnings: warnings(about: source))
         if translation.unsupportedCount > 0 || !obstacles.isEmpty { result.exitStatus = 2 }
         return result
@@ -33,17 +35,27 @@ package struct PatroniImport: Sendable {
 
     // MARK: The report
 
+    /// Empty unless the server is on this machine. The synchronous standbys are taken over from Patroni.
+    private func changes(_ translation: PatroniTranslation, from source: PatroniSource) -> [String] {
+        guard source.hasLocalServer, translation.missing.isEmpty else { return [] }
+        let configuration: NodeConfiguration
+        // Writing the file reports what is wrong with it.
+        do { configuration = try translation.draft.text.parsed(as: file) } catch { return [] }
+        return (configuration.adoptionChanges ?? []).filter { !$0.hasPrefix("synchronous_standby_names ") }
+    }
+
     private func report(_ translation: PatroniTranslation, from source: PatroniSource) -> [String] {
         var table: TextTable = TextTable("KEY", "FROM", "STATUS", "NOTE")
         for row in translation.rows { table.add(row.key, row.isDynamic ? "dynamic" : "local", row.status.title, row.note) }
         let counts: [String] = KeyVerdict.Status.allCases.map { status in
             "\(translation.rows.count { $0.status == status }) \(status.title)"
         }
-        let origin: String = "local configuration: \(source.path ?? "PATRONI_* variables"); dynamic: \(source.dynamicSource.rawValue)"
+        var origin: String = "local configuration: \(source.path ?? "PATRONI_* variables"); dynamic: \(source.dynamicSource.rawValue)"
+        if source.hasLocalServer, let file = source.configFile { origin += "; server: \(file)" }
         return [VisibleText.line(origin), "", table.text, "", counts.joined(separator: ", ")]
     }
 
-    private func data(_ translation: PatroniTranslation, from source: PatroniSource, obstacles: [String]) -> JSONValue {
+    private func data(_ translation: PatroniTranslation, from source: PatroniSource, obstacles: [String], changes: [String]) -> JSONValue {
         let keys: [JSONValue] = translation.rows.map { row in
             [
                 "key": .string(row.key), "from": row.isDynamic ? "dynamic" : "local", "status": .string(row.status.rawValue),
@@ -59,13 +71,16 @@ package struct PatroniImport: Sendable {
             ("is_primary", source.isPrimary.map { .bool($0) } ?? .null), ("paused", source.cluster.map { .bool($0.isPaused) } ?? .null),
             ("replicas", .array(replicas)), ("synchronous", .bool(source.inheritedStandbys != nil)), ("keys", .array(keys)),
             ("unsupported", .integer(translation.unsupportedCount)), ("obstacles", .array(obstacles.map { .string($0) })),
-            ("path", .optional(input.write == true ? file : nil)),
+            ("path", .optional(input.write == true ? file : nil)), ("changes", .array(changes.map { .string($0) })),
         ])
     }
 
     private func warnings(about source: PatroniSource) -> [String] {
         var warnings: [String] = source.apiFailure.map { [$0.message + ($0.detail.map { ": " + $0 } ?? "")] } ?? []
         if source.dynamicSource == .bootstrap { warnings.append("bootstrap.dcs lacks every later change by `patronictl edit-config`") }
+        if !source.hasLocalServer, let file = source.configFile, Files.exists(file) {
+            warnings.append("\(file) is ignored: nothing shows that this Patroni has managed that server")
+        }
         if source.isPrimary == nil { warnings.append("this node's role is unknown, so neither raft.bootstrap nor raft.join is set") }
         if source.cluster?.members.count == 2 {
             warnings.append("with two nodes, losing either one stops the primary: add a witness right after the migration")

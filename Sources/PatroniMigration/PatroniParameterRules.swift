@@ -26,8 +26,9 @@ package struct PatroniParameterRules {
         }
         let names: Set<String> = Set(sections.flatMap { $0.members ?? [] }.map { $0.name.lowercased() })
             .union(Self.replaced + ["unix_socket_directories"])
-        written = source.configFile.flatMap { PatroniFiles.settings(named: names, in: $0) }
-        altered = source.dataDirectory.flatMap { PatroniFiles.settings(named: names, in: $0 + "/postgresql.auto.conf") } ?? [:]
+        let (configFile, dataDirectory) = source.hasLocalServer ? (source.configFile, source.dataDirectory) : (nil, nil)
+        written = configFile.flatMap { PatroniFiles.settings(named: names, in: $0) }
+        altered = dataDirectory.flatMap { PatroniFiles.settings(named: names, in: $0 + "/postgresql.auto.conf") } ?? [:]
     }
 
     /// What must be written although Patroni has no key for it. Its keys may replace these.
@@ -90,7 +91,8 @@ package struct PatroniParameterRules {
         let first: String? = listed.split(whereSeparator: { $0 == "," || $0 == " " }).first.map(String.init)
         let directory: String? = first.flatMap { path in path.hasPrefix("/") ? path : source.dataDirectory.map { "\($0)/\(path)" } }
         let pairs: [String] = [
-            directory.map { "host=\(Paths.absolute($0))" }, source.postgresql("database")?.scalarText.map { "dbname='\($0)'" },
+            directory.map { "host=\(Paths.absolute($0))" },
+            source.postgresql("database")?.scalarText.map { "dbname='\($0.escaping("'\\", with: "\\"))'" },
         ].compactMap(\.self)
         return pairs.isEmpty ? [] : [.text("postgresql.connect_dsn", pairs.joined(separator: " "))]
     }

@@ -104,6 +104,14 @@ package struct PatroniSource: Sendable {
         return directory.map { "\($0)/\(postgresql("config_base_name")?.scalarText ?? "postgresql").conf" }
     }
 
+    /// The server's files on this machine are this Patroni's. Otherwise they may be those of any server at the same path.
+    var hasLocalServer: Bool {
+        let marks: [String?] = [
+            dataDirectory.map { "\($0)/\(PatroniFiles.dynamicFileName)" }, configFile.map { $0.dropLast("conf".count) + "base.conf" },
+        ]
+        return process != nil || marks.contains { $0.map(Files.exists) == true }
+    }
+
     /// nil if the cluster could not be asked, or has no leader.
     var isPrimary: Bool? { cluster?.leader.map { $0.name == name } }
     var isStandbyCluster: Bool { ["host", "port", "restore_command"].contains { dynamic.text(at: "standby_cluster.\($0)") != nil } }

@@ -124,6 +124,7 @@ extension BrokenFact {
             facts.postgres?.dataVersion = 13
         },
         .facts("postgres.data_dir") { $0.postgres?.dataVersion = 15 },
+        .facts("postgres.adoption") { $0.postgres?.adoptionChanges = ["ssl changes from off to on"] },
         .facts("postgres.running") {
             $0.postgres?.postmasterPID = nil
             $0.postgres?.connection = .unreachable("no such file")

@@ -149,12 +149,12 @@ struct ReadinessCheckTests {
             [1] LOG:  unrecognized configuration parameter "work_mme" in file "/d/postgresql.conf" line 1
             [1] FATAL:  configuration file "/d/postgresql.conf" contains errors
             """
-        #expect(StartLog.reason(in: unknown)?.hasSuffix(#"parameter "work_mme" in file "/d/postgresql.conf" line 1"#) == true)
+        #expect(ServerLog.failure(in: unknown)?.hasSuffix(#"parameter "work_mme" in file "/d/postgresql.conf" line 1"#) == true)
         let syntax = """
             [1] LOG:  syntax error in file "/d/postgresql.conf" line 3, near token "hunter2"
             [1] FATAL:  configuration file "/d/postgresql.conf" contains errors
             """
-        #expect(StartLog.reason(in: syntax)?.hasSuffix(#"syntax error in file "/d/postgresql.conf" line 3"#) == true)
+        #expect(ServerLog.failure(in: syntax)?.hasSuffix(#"syntax error in file "/d/postgresql.conf" line 3"#) == true)
     }
 
     @Test func `the WAL receiver's last error is told from the errors of sessions`() {
@@ -163,8 +163,8 @@ struct ReadinessCheckTests {
             [3] FATAL:  role "app" does not exist
             """
         #expect(
-            StartLog.replicationError(in: log)
+            ServerLog.replicationError(in: log)
                 == #"could not connect to the primary server: FATAL:  password authentication failed for user "replicator""#)
-        #expect(StartLog.replicationError(in: #"[3] FATAL:  role "app" does not exist"#) == nil)
+        #expect(ServerLog.replicationError(in: #"[3] FATAL:  role "app" does not exist"#) == nil)
     }
 }

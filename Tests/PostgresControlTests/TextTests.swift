@@ -120,25 +120,28 @@ struct TextTests {
         let directory = TestDirectory("pgb-log")
         defer { directory.remove() }
         let log = directory.file("log")
-        let starts = StartLog(log)
+        var input = self.input()
+        input.logFile = log
+        let starts = StartLog()
         var text = "FATAL:  an old one\n"
         func append(_ line: String) throws {
             text += line + "\n"
             try DurableFiles.write(text, to: log)
         }
         try append("LOG:  starting")
-        #expect(starts.refusal == nil)
-        starts.begin()
+        #expect(starts.refusal(input: input) == nil)
+        starts.begin(input: input)
         try append("2026-01-02 [7] FATAL:  the database system is starting up")
-        #expect(starts.refusal == nil)
+        #expect(starts.refusal(input: input) == nil)
         for count in 1...2 {
             try append("2026-01-02 [7] FATAL:  could not access file \"x\": No such file or directory")
-            #expect(starts.refusal == StartRefusal(count: count, reason: "could not access file \"x\": No such file or directory"))
-            starts.begin()
+            let reason = "could not access file \"x\": No such file or directory"
+            #expect(starts.refusal(input: input) == StartRefusal(count: count, reason: reason))
+            starts.begin(input: input)
         }
         starts.succeed()
         try append("FATAL:  terminating connection due to administrator command")
-        #expect(starts.refusal == nil)
+        #expect(starts.refusal(input: input) == nil)
     }
 
     @Test func `the environment that Debian gives a server is read`() {

@@ -34,6 +34,8 @@ struct Rclone: Sendable {
             explicit = ["host": host, "user": user, "port": port.map { "\($0)" }].compactMapValues { $0 }
         }
         var environment = defaults.filter { ExternalTool.variable($0.key) == nil }
+        // These would change the output that is read here.
+        environment.merge(["RCLONE_VERBOSE": "0", "RCLONE_PROGRESS": "false", "RCLONE_INTERACTIVE": "false"]) { $1 }
         for (name, value) in explicit.merging(remote.options, uniquingKeysWith: { $1 }) {
             environment["RCLONE_\(backend.dropFirst())_\(name)".uppercased()] = value
         }

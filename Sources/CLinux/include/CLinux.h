@@ -123,6 +123,8 @@ typedef struct {
 // signals, no descriptors above 2, the normal scheduler and oom_score_adj 0 (-900 with PG_OOM_ADJUST_FILE in its
 // environment). Exit status 127: exec failed.
 pid_t pgb_spawn(const pgb_spawn_request *request);
+// As pgb_spawn, with standard output and error in two pipes. The caller closes their reading ends, `streams`.
+pid_t pgb_spawn_piped(const pgb_spawn_request *request, int streams[2]);
 // As pgb_spawn, but in a session of its own and not a child of the caller. Returns its process id.
 pid_t pgb_detach(const pgb_spawn_request *request);
 // Creates `path` and sends `signal` to the process of `pidfd`, both in a short-lived child that the caller must reap:

@@ -49,12 +49,15 @@ package struct ChangeChecks: Sendable {
         review.ask("no_operation_in_progress", mayStartFailover ? nil : operationInProgress)
         guard let primary = facts.primary else { return }
         if let target {
-            return review.ask(
-                ["node.is_replica", "node.healthy"], objection(toPromoting: target, acceptsUnverifiedData: acceptsUnverifiedData))
+            review.ask(["node.is_replica", "node.healthy"], objection(toPromoting: target, acceptsUnverifiedData: acceptsUnverifiedData))
+            if let node = facts.node(named: target), node.assessment.difference != nil {
+                review.ask("replica.can_take_over", node.takeoverObjection)
+            }
+            return
         }
         // Without a primary to lose, the cluster keeps looking for one.
         let isServing: Bool = primary.phase == .serving && facts.node(named: primary.name)?.assessment.serverRole == "primary"
-        let hasSuccessor: Bool = facts.nodes.contains { objection(toPromoting: $0.name) == nil }
+        let hasSuccessor: Bool = facts.nodes.contains { objection(toPromoting: $0.name) == nil && $0.assessment.difference == nil }
         review.ask("node.is_replica", hasSuccessor || !isServing, or: "no replica can be promoted", "see `pgbastion status`")
     }
 

@@ -93,6 +93,8 @@ package struct NodeAssessment: Sendable, Codable, Hashable {
     package var restartObstacle: String?
     /// Why it would not work as the primary, or would stop replay on another replica.
     package var takeoverObstacle: String?
+    /// Why it would not give the primary's answers. It is promoted only if an operator names it.
+    package var difference: String?
 
     package init(standing: String) { self.standing = standing }
 }

@@ -20,10 +20,19 @@ package struct Readiness: Sendable, Codable, Hashable {
     package var settings: [String: String]?
     /// Of a replica that does not stream: the last error in PostgreSQL's log since it did.
     package var replicationError: String?
+    /// nil until they were read, or if the node's version does not read them.
+    package var dependencies: DataDependencies?
+    /// SE13: why this replica would not give the primary's answers. It is also the first of `problems`.
+    package private(set) var difference: String?
 
     package init(problems: [Problem] = [], settings: [String: String]? = nil) {
         self.problems = problems
         self.settings = settings
+    }
+
+    package mutating func add(differences: [String]) {
+        difference = differences.first
+        problems.insert(contentsOf: differences.map { Problem(message: $0, blocksRestart: false, blocksPromotion: true) }, at: 0)
     }
 
     package var restartObstacle: String? { problems.first(where: \.blocksRestart)?.message }

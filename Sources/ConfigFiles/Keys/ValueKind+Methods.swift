@@ -137,6 +137,6 @@ extension CopyMethod {
 
     private static func quoted(_ text: String) -> String {
         text.utf8.allSatisfy(isPlain) && !text.isEmpty
-            ? text : "\"" + text.flatMap { $0 == "\"" || $0 == "\\" ? ["\\", $0] : [$0] } + "\""
+            ? text : "\"" + text.escaping("\"\\", with: "\\") + "\""
     }
 }

@@ -99,7 +99,7 @@ extension ValueKind where Value == Bool {
     static var flag: ValueKind {
         ValueKind("true or false", .flag) { text, isPlain in
             guard isPlain else { return nil }
-            return text == "true" ? true : text == "false" ? false : nil
+            return ["true", "True", "TRUE"].contains(text) ? true : ["false", "False", "FALSE"].contains(text) ? false : nil
         }
     }
 

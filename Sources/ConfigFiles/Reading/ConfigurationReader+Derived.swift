@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Values that follow from several keys, or from files that keys name.
 extension ConfigurationReader {
@@ -47,7 +48,10 @@ extension ConfigurationReader {
         do throws(FileProblem) {
             let bytes = try read(file)
             let text = String(decoding: bytes[ByteOrderMark.length(in: bytes)...], as: UTF8.self)
-            let line = text.split(omittingEmptySubsequences: false) { $0.isNewline }.first.map(String.init) ?? ""
+            guard !bytes.contains(0) else { throw FileProblem(reason: "it has NUL bytes; if it is UTF-16, save it as UTF-8") }
+            var line = text.split(omittingEmptySubsequences: false) { $0.isNewline }.first.map(String.init) ?? ""
+            // As for `--token-file`. Other secrets stay as they are, because members must agree on them.
+            if kind == "token" { line = text.split { $0.isNewline }.map { String($0).trimmedLine }.first { !$0.isEmpty } ?? "" }
             if !line.isEmpty { return Secret(line) }
             collector.error(about: key, "the \(kind) file \"\(file)\" is empty")
         } catch {

@@ -35,39 +35,42 @@ extension ConnectionSettings {
     // MARK: keyword form
 
     private static func keywordPairs(_ text: String) throws(Problem) -> [(String, String)] {
-        var rest = Substring(text)
+        var rest = text[...].unicodeScalars
         var pairs: [(String, String)] = []
         while true {
-            rest = rest.drop { $0.isWhitespace }
+            rest = rest.drop { isSpace($0) }
             if rest.isEmpty { return pairs }
-            let key = rest.prefix { $0 != "=" && !$0.isWhitespace }
-            rest = rest.dropFirst(key.count).drop { $0.isWhitespace }
+            let key = rest.prefix { $0 != "=" && !isSpace($0) }
+            rest = rest.dropFirst(key.count).drop { isSpace($0) }
             guard rest.first == "=", !key.isEmpty else {
                 throw Problem(reason: "a parameter has no \"=\"; write keyword=value pairs or a postgresql:// address")
             }
-            rest = rest.dropFirst().drop { $0.isWhitespace }
+            rest = rest.dropFirst().drop { isSpace($0) }
             pairs.append((String(key), try keywordValue(&rest)))
         }
     }
 
-    private static func keywordValue(_ rest: inout Substring) throws(Problem) -> String {
+    private static func keywordValue(_ rest: inout Substring.UnicodeScalarView) throws(Problem) -> String {
         let isQuoted = rest.first == "'"
         if isQuoted { rest = rest.dropFirst() }
         var value = ""
         while let character = rest.first {
             rest = rest.dropFirst()
             if character == "\\" {
-                if let escaped = rest.first { value.append(escaped) }
+                if let escaped = rest.first { value.unicodeScalars.append(escaped) }
                 rest = rest.dropFirst()
-            } else if isQuoted ? character == "'" : character.isWhitespace {
+            } else if isQuoted ? character == "'" : isSpace(character) {
                 return value
             } else {
-                value.append(character)
+                value.unicodeScalars.append(character)
             }
         }
         guard !isQuoted else { throw Problem(reason: "a quoted value does not end") }
         return value
     }
+
+    /// As libpq, which reads bytes.
+    private static func isSpace(_ scalar: Unicode.Scalar) -> Bool { scalar.isASCII && scalar.properties.isWhitespace }
 
     // MARK: URI form
 

@@ -48,8 +48,8 @@ package struct ConnectionSettings: Sendable, Hashable, CustomStringConvertible {
     private static let secretOptions: Set<String> = ["sslpassword", "oauth_client_secret"]
 
     private static func quoted(_ value: String) -> String {
-        let isPlain = !value.isEmpty && !value.contains { $0 == " " || $0 == "'" || $0 == "\\" || $0.isWhitespace }
+        let isPlain = !value.isEmpty && !value.unicodeScalars.contains { $0 == "'" || $0 == "\\" || $0.properties.isWhitespace }
         if isPlain { return value }
-        return "'" + value.map { $0 == "'" || $0 == "\\" ? "\\\($0)" : String($0) }.joined() + "'"
+        return "'" + value.escaping("'\\", with: "\\") + "'"
     }
 }

@@ -214,7 +214,14 @@ struct YAMLComposer {
         let isReaderError = parser.pointee.error == YAML_READER_ERROR
         let position = isReaderError ? position(ofByte: parser.pointee.problem_offset) : TextPosition(parser.pointee.problem_mark)
         let tab = problem.contains("cannot start any token") ? "indent with spaces, and quote special characters" : nil
-        note(.syntax, "\(problem)\(context)", at: position, hint: tab)
+        let noBreak = "a colon is followed by a no-break space (U+00A0); replace it with a space"
+        note(.syntax, "\(problem)\(context)", at: position, hint: hasNoBreakSpace(near: position) ? noBreak : tab)
+    }
+
+    /// The parser notices it on that line or the next.
+    private func hasNoBreakSpace(near position: TextPosition) -> Bool {
+        let lines = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        return lines.prefix(position.line).suffix(2).contains { $0.firstRange(of: ":\u{A0}".utf8) != nil }
     }
 
     private func position(ofByte offset: Int) -> TextPosition {

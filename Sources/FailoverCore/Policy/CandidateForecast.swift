@@ -27,6 +27,7 @@ package enum CandidateForecast {
         var found: [String] = []
         if report.guardStatus == nil { found.append("SE5: its guard does not report") }
         if let unfit = report.unfitToLead { found.append(unfit) }
+        if let differs = report.objectionByDifference(in: state) { found.append(differs) }
         if let job = report.facts?.unfinishedJob { found.append("D48: a \(job) is not finished") }
         switch report.facts?.storage {
         case .stalled: found.append("DE4: its disk stalls")

@@ -92,6 +92,7 @@ package struct CandidateSelection: Sendable, Hashable {
         guard let report = q.reports[node.name], report.guardStatus != nil else { return no("SE5: its guard does not report") }
         guard !report.isStopping else { return no("SE5: its daemon is stopping") }
         if let unfit = report.unfitToLead { return no(unfit) }
+        if q.state.operation?.toIsFixed != true, let differs = report.objectionByDifference(in: q.state) { return no(differs) }
         if let server = report.facts?.server, let expected = q.state.systemIdentifier, server.systemIdentifier != expected {
             return no("D60: its system identifier differs")
         }

@@ -153,7 +153,7 @@ extension FailoverPolicy {
             guard let report = c.fresh(node.name), let facts = report.facts, !facts.refusesSessions, report.unfitToLead == nil else {
                 return false
             }
-            return node.name != primary && node.mayTakeOver && facts.server?.isInRecovery == true
+            return node.name != primary && node.mayTakeOver && facts.server?.isInRecovery == true && facts.readiness?.difference == nil
         }.map(\.name)
     }
 

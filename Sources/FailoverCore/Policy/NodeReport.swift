@@ -212,3 +212,11 @@ extension GuardStatus {
         return leaseMode == .sole && state == .standby && !mayBeWritable && isAdopted != true
     }
 }
+
+extension NodeReport {
+    /// SE13: why only an operator may promote this node. The last primary may always go on, as it would without pgbastion.
+    package func objectionByDifference(in state: ClusterState) -> String? {
+        guard let difference = facts?.readiness?.difference, let last = state.primary?.node, last != node else { return nil }
+        return "SE13: \(difference); to promote it anyway, run `pgbastion failover \(node) --override replica.can_take_over`"
+    }
+}

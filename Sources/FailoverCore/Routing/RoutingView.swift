@@ -72,6 +72,19 @@ package struct RoutingView: Sendable {
         return table
     }
 
+    /// SE13: those of the primary while it serves. A restarted one may have changed, and counts again only once it is promoted.
+    /// In a standby cluster, the node that streams from the other cluster stands in, except for what it lacks.
+    package var primaryDependencies: DataDependencies? {
+        if state.isStandby {
+            let source: DataDependencies? = state.standby?.source.flatMap { reports[$0]?.report.facts?.readiness?.dependencies }
+            return source.map { DataDependencies(systemIdentifier: $0.systemIdentifier, values: $0.values) }
+        }
+        guard let primary = state.primary, primary.phase == .serving, let facts = reports[primary.node]?.report.facts,
+            facts.server?.isInRecovery == false
+        else { return nil }
+        return facts.readiness?.dependencies
+    }
+
     /// PX3: inside a switchover new sessions wait.
     private var isHolding: Bool {
         guard let operation = state.operation, operation.kind == .switchover else { return false }
@@ -104,6 +117,7 @@ package struct RoutingView: Sendable {
         guard !isSilent(node.name) else { return "silent" }
         guard timed.report.isStreaming else { return "not streaming" }
         guard timed.report.facts?.refusesSessions != true else { return "takes no new connections" }
+        if let difference = timed.report.facts?.readiness?.difference { return difference }
         guard let lag = lagBytes(node.name) else { return "lag unknown" }
         return lag <= settings.replicaMaxLagBytes ? nil : "behind by \(lag) bytes"
     }

@@ -33,7 +33,7 @@ struct Probe: Sendable {
             return false
         }
         let isOffered: Bool = !node.drained && node.tags?.unusual?.noloadbalance != true && !cluster.isStandbyLeader
-        guard cluster.isCompatible ? isOffered : node.inRotation else { return false }
+        guard node.readiness?.difference == nil, cluster.isCompatible ? isOffered : node.inRotation else { return false }
         guard let wanted = target.value("replication_state") else { return true }
         return wanted == node.state || wanted == cluster.replicationState(of: node)
     }

@@ -12,7 +12,10 @@ package struct SettingsText: Sendable {
         package var text: String { String(decoding: bytes, as: UTF8.self).trimmedLine }
 
         /// Of `name = value`, `name value` or `name 'value'`. The name is in lower case.
-        package var setting: (name: String, value: String)? {
+        package var setting: (name: String, value: String)? { assignment.map { ($0.name.lowercased(), $0.value) } }
+
+        /// With the name as it is written.
+        package var assignment: (name: String, value: String)? {
             let start = bytes.drop(while: Self.isSpace)
             let name = start.prefix { $0 >= 0x80 || Character(UnicodeScalar($0)).isLetter || "0123456789_.-".utf8.contains($0) }
             guard !name.isEmpty else { return nil }
@@ -20,7 +23,7 @@ package struct SettingsText: Sendable {
             let value =
                 rest.first == SettingsText.quote
                 ? Self.unquoted(rest.dropFirst()) : Array(rest.prefix { !Self.isSpace($0) && $0 != UInt8(ascii: "#") })
-            return (String(decoding: name, as: UTF8.self).lowercased(), String(decoding: value, as: UTF8.self))
+            return (String(decoding: name, as: UTF8.self), String(decoding: value, as: UTF8.self))
         }
 
         private static func isSpace(_ byte: UInt8) -> Bool { " \t\r".utf8.contains(byte) }
@@ -92,9 +95,11 @@ package struct SettingsText: Sendable {
         try DurableFiles.write(after.bytes, to: file, mode: FileStatus(of: file).map { $0.permissions & 0o777 } ?? 0o600)
     }
 
-    /// A value as PostgreSQL reads it back. Line ends and NUL cannot be part of one, and are dropped.
+    /// A value as PostgreSQL reads it back. NUL cannot be part of one, and is dropped.
     package static func quoted(_ value: String) -> String {
-        let plain = value.utf8.filter { !"\n\r\0".utf8.contains($0) }
-        return "'" + String(decoding: plain.flatMap { $0 == quote || $0 == backslash ? [$0, $0] : [$0] }, as: UTF8.self) + "'"
+        let escaped = value.escaping("'\\").utf8.flatMap { (byte: UInt8) -> [UInt8] in
+            byte == 0 ? [] : byte == lineFeed ? Array("\\n".utf8) : byte == UInt8(ascii: "\r") ? Array("\\r".utf8) : [byte]
+        }
+        return "'" + String(decoding: escaped, as: UTF8.self) + "'"
     }
 }

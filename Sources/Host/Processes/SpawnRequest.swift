@@ -52,6 +52,9 @@ package struct SpawnRequest {
     /// Starts it as a child, without waiting for its program to load.
     package func spawn() -> Int32 { withPointer { pgb_spawn($0) } }
 
+    /// - Parameter streams: Takes the reading ends of its standard output and error.
+    func spawn(streams: inout [Int32]) -> Int32 { withPointer { pgb_spawn_piped($0, &streams) } }
+
     private func withPointer<R>(_ body: (UnsafePointer<pgb_spawn_request>) -> R) -> R {
         program.withCString { program in
             withCStrings([self.program] + arguments) { arguments in

@@ -99,6 +99,11 @@ package enum ClientConnection {
             throw BastionError(
                 .unauthenticated, "\(name) \"\(path)\" cannot be read", detail: SystemError.last.text)
         }
+        guard text.utf8.count <= 1 << 16, !text.utf8.contains(0) else {
+            throw BastionError(
+                .unauthenticated, "\(name) \"\(path)\" is not a token", detail: "It has NUL bytes, or more than 64 KiB.",
+                hint: "if it is UTF-16, save it as UTF-8")
+        }
         warnWhenReadable(path, options)
         guard let token = token(text, source: path) else {
             throw BastionError(.unauthenticated, "\(name) \"\(path)\" is empty")

@@ -114,6 +114,6 @@ extension ContextFile {
     }
 
     private static func quoted(_ text: String) -> String {
-        "\"" + text.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : "\($0)" }.joined() + "\""
+        "\"" + text.escaping("\"\\", with: "\\") + "\""
     }
 }

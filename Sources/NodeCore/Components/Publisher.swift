@@ -8,6 +8,7 @@ struct Publisher: Sendable {
     private var peers: [PeerEndpoint]?
     private var authority: ClusterAuthority?
     private var access: AccessUpdate = AccessUpdate()
+    private var primaryDependencies: DataDependencies?
 
     mutating func publish(route table: RoutingTable) -> NodeEffect? {
         guard table != route else { return nil }
@@ -36,6 +37,12 @@ struct Publisher: Sendable {
         guard update != access else { return nil }
         access = update
         return .access(update)
+    }
+
+    mutating func publish(primaryDependencies current: DataDependencies?) -> NodeEffect? {
+        guard let current, current != primaryDependencies else { return nil }
+        primaryDependencies = current
+        return .primaryDependencies(current)
     }
 
     mutating func publish(observeInterval interval: Duration) -> NodeEffect? {

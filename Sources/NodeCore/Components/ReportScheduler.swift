@@ -71,6 +71,7 @@ struct ReportKey: Hashable, Sendable {
     private var proxy: ProxyReport?
     private var access: String?
     private var upgrade: UpgradeReport?
+    private var difference: String?
 
     init(_ r: NodeReport) {
         guardState = r.guardStatus?.state
@@ -101,5 +102,6 @@ struct ReportKey: Hashable, Sendable {
         proxy = r.proxy
         access = r.facts?.access?.digest
         upgrade = r.upgrade
+        difference = r.facts?.readiness?.difference
     }
 }

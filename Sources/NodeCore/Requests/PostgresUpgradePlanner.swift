@@ -97,6 +97,8 @@ struct PostgresUpgradePlanner: RequestPlanner {
         upgrade.retained = retainsNone ? nil : replicas.last { mayBeRetained(node: $0) && $0.name == retained ?? $0.name }?.name
         upgrade.replicas = replicas.map(\.name).filter { $0 != upgrade.retained }
         upgrade.maxPauseMilliseconds = maxPauseMilliseconds
+        let behind: [String] = Self.slotsBehind(server: server)
+        if !behind.isEmpty, state.featureLevel >= FeatureLevel.expendableSlots { upgrade.expendableSlots = behind }
         review.ask("upgrade.version", to > from, or: "the cluster runs PostgreSQL \(from), which is newer than \(to)")
         reviewCluster(upgrade: upgrade, server: server, review: &review)
         review.ask(
@@ -147,17 +149,40 @@ struct PostgresUpgradePlanner: RequestPlanner {
             "upgrade.synchronous", state.synchronous.mode != .strict || confirming.count >= state.synchronous.wanted,
             or: "too few replicas that may be synchronous would be left for synchronous mode strict",
             "add a replica, name another one with `--keep NODE`, or use `--keep-none`")
-        // The new primary creates the members' slots and the permanent ones again, but no consumer can continue where it was.
+        reviewSlots(server: server, review: &review)
+    }
+
+    /// The new primary creates the members' slots and the permanent ones again, but those cannot continue where they were.
+    private func reviewSlots(server: ServerFacts, review: inout ChangeReview) {
         let members: Set<String> = Set(state.dataNodes.map(\.name.slotName))
-        let lost: [String] = server.slots.filter { $0.isTemporary != true && !members.contains($0.name) }.map(\.name)
-        let message: String = "the consumers of these replication slots must be set up again: \(lost.joined(separator: ", "))"
-        review.ask("upgrade.slots", lost.isEmpty ? nil : .refusal("upgrade.slots", message, "let them catch up first", overridable: true))
+        let others: [SlotFacts] = server.slots.filter { $0.isTemporary != true && !members.contains($0.name) }
+        let lost: [String] = others.filter { $0.isPhysical || !Self.keepsLogicalSlots(server: server) }.map(\.name)
+        let behind: [String] = Self.slotsBehind(server: server)
+        let messages: [String] = [
+            lost.isEmpty ? nil : "the consumers of these replication slots must be set up again: \(lost.joined(separator: ", "))",
+            behind.isEmpty
+                ? nil
+                : "these logical slots have no consumer, and are lost if they have changes pending: \(behind.joined(separator: ", "))",
+        ].compactMap(\.self)
+        let refusal: BastionError = .refusal(
+            "upgrade.slots", messages.joined(separator: "; "), "let them catch up first", overridable: true)
+        review.ask("upgrade.slots", messages.isEmpty ? nil : refusal)
+    }
+
+    /// Source: PostgreSQL manual, "Upgrade": from version 17 on, `pg_upgrade` keeps the logical slots, if none has changes pending.
+    private static func keepsLogicalSlots(server: ServerFacts) -> Bool { server.versionNumber >= 170_000 }
+
+    /// A shutdown waits for the consumers that are connected.
+    private static func slotsBehind(server: ServerFacts) -> [String] {
+        keepsLogicalSlots(server: server)
+            ? server.slots.filter { !$0.isPhysical && !$0.isActive && $0.isTemporary != true }.map(\.name) : []
     }
 
     private func objection(toReplica node: NodeName, upgrade: PostgresUpgrade, primary: ServerFacts) -> String? {
         guard state.nodes[node]?.standing == .ready, let report = observed.fresh(node), report.isStreaming,
             report.facts?.unfinishedJob == nil, let server = report.facts?.server
         else { return "does not stream" }
+        if let difference = report.facts?.readiness?.difference { return "is not ready: \(difference)" }
         if server.applyDelay != nil || server.isReplayPaused { return "delays its replay" }
         return (primary.flushLSN ?? .zero) - (server.replayedLSN ?? .zero) > Self.maxLagBytes ? "is more than 10 MiB behind" : nil
     }

@@ -204,6 +204,9 @@ package final class GuardLink: @unchecked Sendable {
         unansweredPings = 0
         let before = status
         status = report.status
+        if let exit = report.status.lastExit, before?.lastExit == nil, exit.cause == .unexpected {
+            server.noteUnexpectedExit(waitStatus: exit.waitStatus)
+        }
         let deadline = LeaseDeadline(status: report.status)
         if exchange(&lease, with: deadline) != deadline { onLease?(deadline) }
         submit(.guardReported(report))

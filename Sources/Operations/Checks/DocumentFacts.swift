@@ -63,6 +63,7 @@ package struct DocumentFacts {
         assessment.slotObstacle = node.string("assessment.slot_obstacle")
         assessment.restartObstacle = node.string("assessment.restart_obstacle")
         assessment.takeoverObstacle = node.string("assessment.takeover_obstacle")
+        assessment.difference = node.string("assessment.difference")
         // A live replica that streams is unhealthy only while it is suspended, so a test case has said this.
         if node.isFalse("healthy"), node.isTrue("streaming"), !assessment.suspended {
             assessment.unfitReason = assessment.unfitReason ?? "it is not healthy"

@@ -39,6 +39,14 @@ extension DiagnosisCheck {
             return .ok("\(directory), version \(version)")
         },
         server(
+            "adoption", .info, before: true, topics: [.machine], asks: "the first start changes nothing in an existing server",
+            hint: "keep a value with postgresql.parameters or postgresql.local_parameters"
+        ) { postgres in
+            guard let changes = postgres.adoptionChanges else { return .skipped("there is no server to adopt") }
+            guard !changes.isEmpty else { return .ok("no setting or access rule changes") }
+            return .fail("the adoption makes \(DiagnosisCheck.count(changes.count, "change"))", detail: changes.joined(separator: "\n"))
+        },
+        server(
             "running", .error, topics: [.postgres], asks: "the server runs",
             hint: "see the server's log and `pgbastion health`"
         ) { postgres in

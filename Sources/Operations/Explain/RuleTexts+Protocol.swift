@@ -104,6 +104,7 @@ extension RuleTable {
         SE10 after a failed promotion the node is fenced and excluded, and the next candidate is tried
         SE11 every failover records its evidence: responses, unresponsive nodes, WAL positions and possible loss
         SE12 data with less WAL than it is known to have had was reverted: it proves nothing and is not promoted automatically
+        SE13 a replica whose collations, extensions or files differ from the primary's gets no reads; only an operator promotes it
         SW1 a switchover waits no longer for the archiver than for a slow session
         SW2 undoing a switchover ends with the old primary writable under its lease
         SW3 a new Raft leader resumes a switchover from the committed phase

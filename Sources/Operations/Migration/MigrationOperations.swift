@@ -6,7 +6,8 @@ package enum MigrationOperations {
 
     /// Fields of `data` of `migrate patroni`.
     package static let outputs: [String] = [
-        "dynamic_source", "is_primary", "keys", "node", "obstacles", "path", "paused", "replicas", "source", "synchronous", "unsupported",
+        "changes", "dynamic_source", "is_primary", "keys", "node", "obstacles", "path", "paused", "replicas", "source", "synchronous",
+        "unsupported",
     ]
 
     package static let patroni: OperationDefinition = .local(

@@ -13,16 +13,17 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
     /// What each node checks itself; `*` as in `OperationDefinition.checks`.
     private static let nodeChecks: [String] = [
         "upgrade.programs", "upgrade.files", "upgrade.configuration", "upgrade.extensions*", "upgrade.disk", "upgrade.pg_upgrade",
-        "upgrade.unlogged_tables*",
+        "upgrade.unlogged_tables*", "upgrade.lost_objects*",
     ]
-    /// Limit: `pg_upgrade --check` of a large catalog.
+    /// Limit: the rehearsal for a large catalog.
     private static let checkTimeout: Duration = .seconds(1800)
 
     package static let definition: OperationDefinition = OperationDefinition(
         name: "postgres.upgrade", summary: "upgrade every node to a new major version of PostgreSQL",
         discussion: """
-            Checks every node, holds new sessions, runs pg_upgrade on the primary, and upgrades the replicas in place. A failure \
-            before the promotion is rolled back automatically. One replica keeps the old version until `postgres upgrade-finalize`. \
+            Checks every node, and rehearses pg_upgrade on a copy of the primary's catalog. Then it holds new sessions, runs pg_upgrade \
+            on the primary, and upgrades the replicas in place. A failure before the promotion is rolled back automatically. One \
+            replica keeps the old version until `postgres upgrade-finalize`. \
             The cluster carries the upgrade out, so it continues if this command or a daemon ends; run the command again to follow it.
             """,
         parameters: [
@@ -62,6 +63,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
             let review: ChangeReview = try await reviewNodes(to: input.to, mode: mode, in: context)
             if let refusal = review.refusal { throw refusal }
             reply.plan?.checks += review.checks
+            reply.plan?.steps += review.steps
         }
         if !context.dryRun { reply = try await context.submit(request) }
         return try await PostgresUpgradeOutput.outcome(of: reply, in: context)
@@ -73,11 +75,14 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
         let nodes: [NodeName] = await context.gateway.view().nodes.filter { $0.kind == .data && $0.state != "unknown" }.map(\.name)
         let request: NodeRequest = .inspect(.checkUpgrade(to: to, mode: mode))
         var problems: [String: [String]] = [:]
+        var notes: [String] = []
         for (node, answer) in await context.askAll(nodes, request, limit: checkTimeout) {
             guard case .inspected(.problems(let found)) = try answer.get() else { throw NodeReply.mismatch(request) }
             for (check, text) in found { problems[check, default: []].append("on \(node): \(text)") }
+            notes += (found[PostgresUpgradeRequest.notesKey] ?? "").split(separator: "\n").map { "note: \($0)" }
         }
         var review: ChangeReview = ChangeReview(context.metadata)
+        review.steps = notes
         for check in nodeChecks {
             let id: String = check.replacing("*", with: "")
             review.ask(id, problems[id].map { .refusal(id, $0.joined(separator: "; "), nil, overridable: check != id) })

@@ -23,6 +23,10 @@ actor ConfigurationAdopter: ServerComponent {
             configFile: settings.removeValue(forKey: "config_file") ?? layout.configFile,
             hbaFile: settings.removeValue(forKey: "hba_file") ?? layout.hbaFile,
             identFile: settings.removeValue(forKey: "ident_file") ?? layout.identFile, settings: settings)
+        let locator = AccessFileLocator(input: input, configFile: found.configFile)
+        found.namesOwnFiles =
+            locator.path(of: "hba_file", standard: "pg_hba.conf") == found.hbaFile
+            && locator.path(of: "ident_file", standard: "pg_ident.conf") == found.identFile
         found.foundInRecovery = try await query("SELECT pg_is_in_recovery()", "see whether it is a standby").value == "t"
         try DurableFiles.makeDirectory(input.ownDirectory)
         try found.write(input.adoptedFile)
@@ -39,8 +43,7 @@ actor ConfigurationAdopter: ServerComponent {
     private func learn(_ names: [String], _ layout: ConfigurationLayout, dataDirectory: String) async throws(BastionError) {
         var settings: [String: String] = [:]
         for name in names {
-            let result = try await programs.run(
-                "postgres", ["-C", name, "-D", dataDirectory, "-c", "config_file=\(layout.configFile)"], within: .seconds(10))
+            let result = try await programs.show(setting: name, dataDirectory: dataDirectory, configFile: layout.configFile)
             guard result.succeeded else {
                 throw result.error("could not read setting \"\(name)\" from \"\(layout.configFile)\"", code: .invalidConfiguration)
             }
@@ -48,7 +51,9 @@ actor ConfigurationAdopter: ServerComponent {
         }
         var found = AdoptedConfiguration(
             configFile: layout.configFile, hbaFile: layout.hbaFile, identFile: layout.identFile, settings: settings)
-        found.foundInRecovery = try AdoptedConfiguration.read(input.adoptedFile)?.foundInRecovery
+        let earlier: AdoptedConfiguration? = try AdoptedConfiguration.read(input.adoptedFile)
+        found.foundInRecovery = earlier?.foundInRecovery
+        found.namesOwnFiles = earlier.map(\.namesOwnFiles) ?? true
         try found.write(input.adoptedFile)
     }
 }

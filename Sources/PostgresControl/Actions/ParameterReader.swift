@@ -85,11 +85,20 @@ actor ParameterReader: ServerComponent {
         var command = PostmasterCommand(
             input: input, layout: layout, control: control, adopted: settings,
             hasLogicalSlots: try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true })
+        if let origins = try originLimit(of: command, layout: layout) { command.arguments += ["-c", origins] }
         let variables = ServerEnvironment.inherited().merging(try ServerEnvironment.read(input, major: try version().major)) { $1 }
         for (name, value) in variables.sorted(by: { $0.key < $1.key }) {
             command.environment.removeAll { $0.hasPrefix(name + "=") }
             command.environment.append("\(name)=\(value)")
         }
         return command
+    }
+
+    /// Until version 17, `max_replication_slots` also limits the replication origins. Unless somebody sets the limit that version 18 has
+    /// for them, it stays that high, or an upgraded server with many subscriptions would not start.
+    private func originLimit(of command: PostmasterCommand, layout: ConfigurationLayout) throws(BastionError) -> String? {
+        guard let name = try version().originLimitSetting, let slots = command.value(of: "max_replication_slots") else { return nil }
+        let files: [String] = [layout.configFile, input.settingsFile, input.dataDirectory + "/postgresql.auto.conf"]
+        return files.contains { OperatorSettings.mention([name], in: $0) } ? nil : "\(name)=\(max(Int(slots) ?? 0, 10))"
     }
 }

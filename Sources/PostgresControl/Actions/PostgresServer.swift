@@ -19,6 +19,7 @@ package final class PostgresServer: Sendable {
     private let hangWatch: HangWatch
     private let encryption: EncryptionTrial
     private let readiness: ReadinessWatch
+    private let dependencies: DependencyWatch
     private let archiveWatch: ArchiveWatch
     private let timelines: TimelineWatch
     private let reading = Mutex(Reading())
@@ -44,6 +45,7 @@ package final class PostgresServer: Sendable {
         hangWatch = HangWatch(input)
         encryption = EncryptionTrial(input)
         readiness = ReadinessWatch(inspector: ReadinessInspector(input: input, programs: programs))
+        dependencies = DependencyWatch(input: input)
         archiveWatch = ArchiveWatch(input: input)
         keeper = QuarantineKeeper(input)
         dryRunSurvey = ReseedSurvey(input: input)
@@ -87,11 +89,17 @@ package final class PostgresServer: Sendable {
     /// - Parameter asStandby: Sizes such as `max_connections` are raised to what the WAL was written under (D58).
     package func postmasterCommand(asStandby: Bool) async throws(BastionError) -> PostmasterCommand {
         try DurableFiles.makeDirectory(input.socketDirectory, mode: 0o755)
-        input.starts.begin()
+        input.starts.begin(input: input)
         try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
         try PostmasterLock.disown("\(input.socketDirectory)/.s.PGSQL.\(input.port).lock", in: nil)
         return try await worker.parameters.recordedCommand(asStandby: asStandby)
     }
+
+    /// The postmaster has ended, and nobody asked it to.
+    package func noteUnexpectedExit(waitStatus: Int32) { input.starts.noteExit(waitStatus: waitStatus) }
+
+    /// SE13: what a replica compares its own with.
+    package func setPrimaryDependencies(_ primary: DataDependencies) { dependencies.set(primary: primary) }
 
     /// The server that somebody else started, to be adopted. Its configuration is learnt before anything is written to it:
     /// the files it runs with are those of its next start (AG17).
@@ -192,7 +200,9 @@ package final class PostgresServer: Sendable {
     ///
     /// - Returns: The removed paths, oldest first.
     package func pruneQuarantine(keepingDays days: Int = 7, freePercent: UInt64 = 10) async throws(BastionError) -> [String] {
-        try await keeper.prune(keepingDays: days, freePercent: freePercent)
+        let deleted: [String] = try await keeper.prune(keepingDays: days, freePercent: freePercent)
+        try await worker.upgradeChecker.deleteAbandonedCopies()
+        return deleted
     }
 
     /// A new reading, or the one that another caller began since.
@@ -209,6 +219,7 @@ package final class PostgresServer: Sendable {
         var facts = await reader.read()
         encryption.complete(&facts)
         readiness.complete(facts: &facts)
+        await dependencies.complete(facts: &facts)
         archiveWatch.complete(facts: &facts)
         timelines.complete(facts: &facts)
         facts.access = access.facts

@@ -211,8 +211,7 @@ actor Reseeder: ServerComponent {
         try await configuration.createSettingsFile()
         let layout = ConfigurationLayout(input, major: DataDirectory.version(target)?.major ?? 0, copy: target)
         let configFile: String = layout.moved(from: target, to: input.savedConfiguration).configFile
-        let check = try await programs.run(
-            "postgres", ["-C", "port", "-D", input.savedConfiguration, "-c", "config_file=\(configFile)"], within: .seconds(10))
+        let check = try await programs.show(setting: "port", dataDirectory: input.savedConfiguration, configFile: configFile)
         if !check.succeeded { reporter.gaveUp("local configuration", check.error("PostgreSQL rejects it, so the source's is used")) }
         try files.restore(intoCopy: target, withConfiguration: check.succeeded)
     }

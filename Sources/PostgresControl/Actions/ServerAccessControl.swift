@@ -49,8 +49,19 @@ package final class ServerAccessControl: Sendable {
             present: current?.lines, wanted: nil, isManaged: input.managesHBA, problem: facts?.problem)
         guard let text, let version = DataDirectory.version(input.dataDirectory) else { return comparison }
         let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: ConfigurationLayout(input, major: version.major))
-        comparison.wanted = try files.lines(of: text).redacted
-        if asksServer { try await worker.checkAccessRules(text) }
+        do {
+            comparison.wanted = try files.lines(of: text).redacted
+            if asksServer { try await worker.checkAccessRules(text) }
+        } catch {
+            // The text was read as if it stood in the server's files, which are not at fault.
+            var renamed: BastionError = error
+            for (path, name) in [(files.layout.hbaFile, "the new pg_hba.conf"), (files.layout.identFile, "the new pg_ident.conf")] {
+                (renamed.message, renamed.detail) = (
+                    renamed.message.replacing(path, with: name), renamed.detail?.replacing(path, with: name)
+                )
+            }
+            throw renamed
+        }
         return comparison
     }
 

@@ -44,9 +44,7 @@ extension ServerComponent {
 
     /// What the configuration of the stopped server says of one setting.
     func configured(_ name: String, _ layout: ConfigurationLayout) async throws(BastionError) -> String {
-        let result = try await programs.run(
-            "postgres", ["-C", name, "-D", input.dataDirectory, "-c", "config_file=\(layout.configFile)"],
-            within: .seconds(10))
+        let result = try await programs.show(setting: name, dataDirectory: input.dataDirectory, configFile: layout.configFile)
         guard result.succeeded else { throw result.error("could not read setting \"\(name)\"") }
         return result.value
     }

@@ -219,15 +219,13 @@ actor ServerWorker: ServerComponent {
         try await roles.applyNewPasswords()
     }
 
+    /// Its meaning does not depend on `standard_conforming_strings`.
     static func literal(_ text: String) -> String {
-        let doubled = text.flatMap { $0 == "'" ? ["'", "'"] : [$0] }
-        // Without a backslash the meaning does not depend on standard_conforming_strings.
-        return "'" + String(doubled).filter { $0 != "\\" && $0 != "\0" } + "'"
+        let bytes: [UInt8] = text.escaping("'\\").utf8.filter { $0 != 0 }
+        return (bytes.contains(UInt8(ascii: "\\")) ? "E'" : "'") + String(decoding: bytes, as: UTF8.self) + "'"
     }
 
-    static func identifier(_ text: String) -> String {
-        "\"" + String(text.flatMap { $0 == "\"" ? ["\"", "\""] : [$0] }) + "\""
-    }
+    static func identifier(_ text: String) -> String { "\"" + text.escaping("\"") + "\"" }
 
     private func take() async {
         if !isTaken {

@@ -77,7 +77,7 @@ actor SettingsApplier: ServerComponent {
     private func usable(_ settings: ManagedSettings, checksValues: Bool) async throws(BastionError) -> ManagedSettings {
         var settings = settings
         settings.parameters = await input.parameters.usable(
-            settings.parameters, by: programs, input.dataDirectory, major: try version().major, checksValues: checksValues)
+            settings.parameters, by: programs, major: try version().major, checksValues: checksValues)
         return settings
     }
 
@@ -102,6 +102,7 @@ actor SettingsApplier: ServerComponent {
             resolved.database = await databaseInUse(upstream: upstream)
         }
         let file = SettingsFile(settings, input: resolved, version: try version(), own: own)
+        try input.readBack.verify(settings: file.settings, input: input)
         await configuration.set(enforcesTLS: settings.enforcesTLS == true)
         // Closed first and opened last: no moment with a password and without the settings that belong to it.
         if settings.upstream == nil { try store.writePassfiles(forReceiver: false, lasting: lasting) }
@@ -228,7 +229,7 @@ actor SettingsApplier: ServerComponent {
         else { return [:] }
         // A server that was built without OpenSSL does not start with it.
         let usable = await input.parameters.usable(
-            ["ssl": "on"], by: programs, input.dataDirectory, major: try version().major, checksValues: true)
+            ["ssl": "on"], by: programs, major: try version().major, checksValues: true)
         return usable.isEmpty ? [:] : ["ssl": "on", "ssl_cert_file": own.certificate, "ssl_key_file": own.key]
     }
 

@@ -7,6 +7,8 @@ actor ReadinessInspector {
     /// Limit: between two checks, without and with a problem.
     private static let interval: Duration = .seconds(15)
     private static let problemInterval: Duration = .seconds(2)
+    /// Limit: between two sessions while the server writes no WAL and no file changes. A session costs more than all else in that time.
+    private static let idleSessionInterval: Duration = .seconds(120)
 
     private let input: PostgresSettingsInput
     private let programs: ProgramRunner
@@ -18,8 +20,12 @@ actor ReadinessInspector {
     private var settings: (generation: String, value: ReadinessQuery.Settings)?
     /// PostgreSQL's verdict on the values that a reload could not apply; no error means that they only need a restart.
     private var verdict: (values: [String], error: String?) = ([], nil)
-    /// The size of PostgreSQL's log when replication last worked.
-    private var logOffset: Int64?
+    /// Where PostgreSQL's log ended when replication last worked.
+    private var logEnd: (file: String, size: Int)?
+    /// Known while replication does not work.
+    private var language: LogLanguage?
+    /// What the last session found, and the server's state at that time.
+    private var asked: (at: ContinuousClock.Instant, state: [String?], answer: ReadinessQuery.Answer, settings: ReadinessQuery.Settings)?
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -40,35 +46,50 @@ actor ReadinessInspector {
             last = nil
             return result
         }
-        let isWaitingForWAL: Bool = server.isInRecovery && server.receiver?.status != "streaming"
-        if !isWaitingForWAL || logOffset == nil { logOffset = input.starts.size }
-        result.replicationError = isWaitingForWAL ? logOffset.flatMap(input.starts.replicationError(after:)) : nil
+        result.replicationError = replicationError(isWaitingForWAL: server.isInRecovery && server.receiver?.status != "streaming")
         let isDue: Bool =
             last.map {
                 let interval: Duration = $0.isSettled ? ReadinessInspector.interval : ReadinessInspector.problemInterval
                 return $0.start != server.postmasterStartedAt || ContinuousClock.now - $0.at >= interval
             } ?? true
         guard isDue || haveFilesChanged else { return result }
-        await check()
+        if haveFilesChanged || last?.isSettled != true { asked = nil }
+        let position: LSN? = server.flushLSN ?? server.replayedLSN
+        await check(state: [server.postmasterStartedAt, input.filesReadAt.value, position?.description, "\(server.connections)"])
         // A reload usually follows an edit, and changes the running values.
         last = (.now, server.postmasterStartedAt, result.problems.isEmpty && !haveFilesChanged)
         return result
     }
 
-    private func check() async {
+    private func replicationError(isWaitingForWAL: Bool) -> String? {
+        let log = ServerLog(input: input)
+        let file: String = log.currentFile
+        guard isWaitingForWAL, let logEnd else {
+            (logEnd, language) = ((file, FileStatus(of: file)?.size ?? 0), nil)
+            return nil
+        }
+        let text: String = ServerLog.text(of: file, after: file == logEnd.file ? logEnd.size : 0)
+        if let english = ServerLog.replicationError(in: text) { return english }
+        // Not in the first seconds, in which a failover may need the processor.
+        if language == nil, text.count(where: \.isNewline) > 10 { language = log.language }
+        return language.flatMap { ServerLog.replicationError(in: text, language: $0) }
+    }
+
+    /// - Parameter state: Changes with whatever a session would see, apart from the files.
+    private func check(state: [String?]) async {
         guard let version = DataDirectory.version(input.dataDirectory) else { return }
         // Taken first, so that an edit during the check causes another one.
         stamps = Dictionary(uniqueKeysWithValues: stamps.keys.map { ($0, FileStamp($0)) })
-        let found: (answer: ReadinessQuery.Answer, settings: ReadinessQuery.Settings)?
-        do {
-            found = try await ask(version: version)
-        } catch {
+        if asked.map({ $0.state != state || ContinuousClock.now - $0.at >= Self.idleSessionInterval }) ?? true {
+            asked = nil
+            do {
+                asked = try await ask(version: version).map { (.now, state, $0.answer, $0.settings) }
+            } catch {
+                if let problem = ReadinessInspector.problem(of: error) { result.problems = [problem] }
+            }
             await session.close()
-            if let problem = ReadinessInspector.problem(of: error) { result.problems = [problem] }
-            return
         }
-        await session.close()
-        guard let (answer, running) = found else { return }
+        guard let (_, _, answer, running) = asked else { return }
         for file in answer.files where stamps[file] == nil { stamps.updateValue(FileStamp(file), forKey: file) }
         let files: StartRequirements = StartRequirements(
             input: input, nextValues: answer.nextValues, libraryDirectory: running.libraryDirectory)
@@ -97,11 +118,9 @@ actor ReadinessInspector {
 
     /// A server that is slow, starting or stopping says nothing about its readiness.
     private static func problem(of failure: SQLFailure) -> Readiness.Problem? {
-        let isRefused: Bool = failure.kind == .notConnected && failure.message.contains("FATAL:")
-        if isRefused, let reason = StartLog.reason(in: failure.message) {
+        if let (state, reason) = failure.login, !state.hasPrefix("57") {
             // A replica that is merely full of readers is as good a primary as any.
-            let isFull: Bool = reason.contains("too many clients")
-            return Readiness.Problem(message: "a new session fails: \(reason)", blocksRestart: false, blocksPromotion: !isFull)
+            return Readiness.Problem(message: "a new session fails: \(reason)", blocksRestart: false, blocksPromotion: state != "53300")
         }
         // Classes 58 and F0: a configuration file cannot be read at all. 42501: not by this user.
         guard let state = failure.state, state.hasPrefix("58") || state.hasPrefix("F0") || state == "42501" else { return nil }
@@ -113,9 +132,9 @@ actor ReadinessInspector {
         if answer.unappliedValues.isEmpty { verdict = ([], nil) }
         if verdict.values != answer.unappliedValues {
             do {
-                let arguments: [String] = ["-C", "port", "-D", input.dataDirectory, "-c", "config_file=\(answer.configFile)"]
-                let run: ProgramResult = try await programs.run("postgres", arguments, within: .seconds(10))
-                verdict = (answer.unappliedValues, run.succeeded ? nil : StartLog.reason(in: run.errors.joined(separator: "\n")))
+                let run = try await programs.show(setting: "port", dataDirectory: input.dataDirectory, configFile: answer.configFile)
+                let reason: String = ServerLog.failure(in: run.errors.joined(separator: "\n")) ?? run.status
+                verdict = (answer.unappliedValues, run.succeeded ? nil : reason)
             } catch {
                 // `StartRequirements` reports a missing program; after a timeout the next check tries again.
                 return nil

@@ -180,6 +180,7 @@ struct FactsQuery: Sendable {
         slot.walStatus = row[4]
         // A position ahead of the replayed one retains nothing.
         slot.retainedBytes = row[5].flatMap { Int64($0) }.map { UInt64(max(0, $0)) }
+        if row[8] == "t" { slot.isTemporary = true }
         guard !slot.isPhysical else { return slot }
         (slot.database, slot.plugin, slot.isTemporary) = (row[6], row[7], row[8] == "t")
         if row.count > 9 { slot.isFailover = row[9] == "t" }

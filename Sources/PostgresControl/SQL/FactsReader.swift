@@ -103,6 +103,7 @@ actor FactsReader {
             do {
                 let answer = try await ask(query(for: version))
                 facts.control = answer.control
+                input.filesReadAt.value = answer.filesReadAt
                 var server: ServerFacts = try completed(answer, version: version)
                 server.insufficientSettings = await insufficientSettings(of: server)
                 server.roleProblems = await roleProblems(of: server)
@@ -122,7 +123,7 @@ actor FactsReader {
         } else {
             probe.disable()
             await session.close()
-            facts.refusal = input.starts.refusal
+            facts.refusal = input.starts.refusal(input: input)
             facts.sqlError = facts.refusal?.reason ?? "the server does not run"
             if facts.unfinishedJob == nil { access.updateStopped(version: version) }
         }

@@ -25,7 +25,7 @@ enum SessionOptions {
     /// - Source: PostgreSQL manual, "Parameter Key Words": a backslash keeps a space inside a value.
     static func text(_ options: [String: String]) -> String {
         options.sorted { $0.key < $1.key }
-            .map { "-c \($0.key)=" + $0.value.flatMap { " \\".contains($0) ? ["\\", $0] : [$0] } }
+            .map { "-c \($0.key)=" + $0.value.escaping(" \\", with: "\\") }
             .joined(separator: " ")
     }
 }

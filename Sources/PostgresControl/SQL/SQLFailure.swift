@@ -10,6 +10,8 @@ struct SQLFailure: Error, Sendable {
     var message: String
     /// The connection was refused for a reason that may not apply to another database.
     var dependsOnDatabase: Bool = false
+    /// The SQLSTATE and message with which the server refused the connection.
+    var login: (state: String, reason: String)?
 
     func error(_ what: String) -> BastionError {
         let code: ErrorCode =
@@ -26,13 +28,16 @@ extension SQLFailure {
     /// - Parameter text: libpq's message with `PQERRORS_VERBOSE`, from which the SQLSTATE and the source location are removed.
     init(connectionError text: String) {
         let lines: [Substring] = text.split(separator: "\n")
-        let last: Substring? = lines.last { $0.contains("FATAL:") } ?? lines.last { !$0.hasPrefix("LOCATION:") }
-        self.init(kind: .notConnected, message: last.map { String($0).trimmedLine } ?? "the connection was lost")
-        // `FATAL:  3D000: database "app" does not exist`
-        let words: [Substring] = text.split(separator: ":  ").dropFirst().map { $0.prefix(6) }
-        guard let word = words.last(where: { $0.count == 6 && $0.last == ":" && $0.contains(where: \.isNumber) }) else { return }
-        message = message.replacing("\(word) ", with: "")
-        dependsOnDatabase = DatabaseChoice.mayTryNext(after: String(word.dropLast()))
+        // `FATAL:  3D000: database "app" does not exist`; the first word may be translated.
+        let pattern = /:  ([0-9A-Z]{5}): (.*)/
+        guard let line = lines.last(where: { $0.contains(pattern) }), let match = line.firstMatch(of: pattern) else {
+            let last: Substring? = lines.last { !$0.hasPrefix("LOCATION:") }
+            self.init(kind: .notConnected, message: last.map { String($0).trimmedLine } ?? "the connection was lost")
+            return
+        }
+        self.init(kind: .notConnected, message: line.replacing("\(match.1): ", with: "").description.trimmedLine)
+        login = (String(match.1), String(match.2).trimmedLine)
+        dependsOnDatabase = DatabaseChoice.mayTryNext(after: String(match.1))
     }
 }
 
@@ -41,4 +46,6 @@ struct SQLTable: Sendable, Hashable {
     var rows: [[String?]] = []
     /// The first column of the first row.
     var value: String? { rows.first?.first ?? nil }
+    /// The first column, without NULLs.
+    var column: [String] { rows.compactMap { $0.first ?? nil } }
 }

@@ -10,6 +10,9 @@ struct AdoptedConfiguration: Codable, Sendable, Hashable {
     var settings: [String: String]
     /// Somebody had put the running server there as a standby: it waits for a failover, also after a restart (P01).
     var foundInRecovery: Bool?
+    /// The configuration files name `hbaFile` and `identFile`, so a later edit counts. false: the server had them from its command line.
+    /// nil: recorded by a version that did not ask.
+    var namesOwnFiles: Bool?
 
     /// These are learnt only if no file sets them, since the files are read at every start.
     static let sizes: Set<String> = Set(PostmasterCommand.ownedDefaults.keys).subtracting([PostgresParameterRules.walLevel])

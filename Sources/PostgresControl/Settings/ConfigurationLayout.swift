@@ -7,27 +7,25 @@ struct ConfigurationLayout: Sendable, Hashable {
     var hbaFile: String
     var identFile: String
 
-    /// Explicit paths first; then what an adopted server ran with; then what the last start named (`postmaster.opts`); then
-    /// the data directory; then Debian's place when the data directory has no configuration.
+    /// The configuration file: an explicit path first; then what an adopted server ran with; then what the last start named
+    /// (`postmaster.opts`); then the data directory; then Debian's place. PostgreSQL says where the other two files are.
     ///
     /// - Parameter copy: Another copy of the data directory that is to take its place, for example one being cloned.
     init(_ input: PostgresSettingsInput, major: Int, copy: String? = nil) {
         let final = input.dataDirectory
-        let inside = copy ?? final
         let adopted = ConfigurationLayout.adopted(input)
-        configFile = input.configFile ?? adopted?.configFile ?? ConfigurationLayout.configFile(final, inside: inside, major: major)
-        let file = ConfigurationFile(configFile, dataDirectory: inside)
-        hbaFile = input.hbaFile ?? adopted?.hbaFile ?? file.path(of: "hba_file", standard: "pg_hba.conf")
-        identFile = input.identFile ?? adopted?.identFile ?? file.path(of: "ident_file", standard: "pg_ident.conf")
+        let external = adopted.flatMap { $0.configFile.hasPrefix(final + "/") ? nil : $0 }
+        configFile = input.configFile ?? external?.configFile ?? ConfigurationLayout.configFile(final, inside: copy ?? final, major: major)
+        let pinned = adopted?.namesOwnFiles.map { $0 ? nil : copy == nil ? adopted : external } ?? external
+        let locator = AccessFileLocator(input: input, configFile: configFile, copy: copy)
+        hbaFile = input.hbaFile ?? pinned?.hbaFile ?? locator.path(of: "hba_file", standard: "pg_hba.conf")
+        identFile = input.identFile ?? pinned?.identFile ?? locator.path(of: "ident_file", standard: "pg_ident.conf")
         if let copy { self = moved(from: final, to: copy) }
     }
 
     private static func adopted(_ input: PostgresSettingsInput) -> AdoptedConfiguration? {
         do {
-            guard let adopted = try AdoptedConfiguration.read(input.adoptedFile), Files.exists(adopted.configFile),
-                !adopted.configFile.hasPrefix(input.dataDirectory + "/")
-            else { return nil }
-            return adopted
+            return try AdoptedConfiguration.read(input.adoptedFile).flatMap { Files.exists($0.configFile) ? $0 : nil }
         } catch {
             return nil
         }
@@ -65,28 +63,5 @@ struct ConfigurationLayout: Sendable, Hashable {
         copy.hbaFile = moved(hbaFile)
         copy.identFile = moved(identFile)
         return copy
-    }
-}
-
-/// The two settings of a configuration file that say where other files lie. Debian's file names both.
-private struct ConfigurationFile {
-    let path: String
-    let dataDirectory: String
-    private var text = SettingsText("")
-
-    init(_ path: String, dataDirectory: String) {
-        self.path = path
-        self.dataDirectory = dataDirectory
-        // Whoever writes to the file will say what is wrong with it.
-        do { text = try SettingsText(file: path) } catch { return }
-    }
-
-    /// PostgreSQL looks in the data directory when the file names no place; a file beside the configuration file is meant
-    /// when only that one exists.
-    func path(of name: String, standard: String) -> String {
-        if let value = text.value(of: name), value.hasPrefix("/") { return value }
-        let beside = Paths.parent(of: path) + "/" + standard
-        let inside = dataDirectory + "/" + standard
-        return !Files.exists(inside) && Files.exists(beside) ? beside : inside
     }
 }

@@ -9,17 +9,17 @@ final class KnownParameters: Sendable {
     /// - Parameter checksValues: A running server keeps the old value of a parameter whose new one it refuses; one that starts
     ///   does not start.
     func usable(
-        _ parameters: [String: String], by programs: ProgramRunner, _ dataDirectory: String, major: Int, checksValues: Bool
+        _ parameters: [String: String], by programs: ProgramRunner, major: Int, checksValues: Bool
     ) async -> [String: String] {
         var usable = parameters
         for (name, value) in parameters where !name.contains(".") && !PostgresParameterRules.commandLine.contains(name) {
-            let setting = checksValues && !PostgresParameterRules.isCommand(name: name) ? ["-c", "\(name)=\(value)"] : []
+            let setting = checksValues && !PostgresParameterRules.isCommand(name: name) ? ["\(name)=\(value)"] : []
             let question = "\(major) \(name) \(setting)"
             let isKnown: Bool
             if let known = answers.withLock({ $0[question] }) {
                 isKnown = known
             } else {
-                let answer: Bool? = await ask(name, setting, programs, dataDirectory)
+                let answer: Bool? = await ask(name, setting, programs)
                 isKnown = answer ?? true
                 answers.withLock { $0[question] = answer }
             }
@@ -28,22 +28,17 @@ final class KnownParameters: Sendable {
         return usable
     }
 
-    /// `postgres -C` parses what it is given and ends. Only its plain refusal counts.
+    /// By the exit status of `postgres -C`, without any file.
     ///
-    /// - Returns: nil if `postgresql.auto.conf` contains errors, which says nothing about this parameter.
-    private func ask(_ name: String, _ setting: [String], _ programs: ProgramRunner, _ dataDirectory: String) async -> Bool? {
+    /// - Returns: nil if the program does not answer for a known setting either.
+    private func ask(_ name: String, _ setting: [String], _ programs: ProgramRunner) async -> Bool? {
         do {
-            let result = try await programs.run(
-                "postgres", ["-D", dataDirectory, "-c", "config_file=/dev/null", "-C", name] + setting, within: .seconds(10))
-            if result.errors.contains(where: { $0.contains("contains errors") }) { return nil }
-            return result.succeeded || !KnownParameters.refusals.contains { text in result.errors.contains { $0.contains(text) } }
+            if try await programs.show(setting: name, dataDirectory: "/", configFile: "/dev/null", overrides: setting).succeeded {
+                return true
+            }
+            return try await programs.show(setting: "port", dataDirectory: "/", configFile: "/dev/null").succeeded ? false : nil
         } catch {
-            return true
+            return nil
         }
     }
-
-    private static let refusals = [
-        "unrecognized configuration parameter", "invalid value for parameter", "outside the valid range", "requires a",
-        "is not supported by this build",
-    ]
 }

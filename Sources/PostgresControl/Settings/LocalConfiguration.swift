@@ -15,6 +15,7 @@ struct LocalConfiguration: Sendable {
     }
 
     static let includeMark = "# pgbastion: keep this line last"
+    private static let maximumAttempts: Int = 3
     static let identMap = "pgbastion"
     /// For a copy that came without `pg_hba.conf`.
     static let firstRules: String = "local all all peer\nhost all all all scram-sha-256\n"
@@ -39,21 +40,32 @@ struct LocalConfiguration: Sendable {
         try IncludeLines(input: input, configFile: layout.configFile).write()
         guard input.managesHBA else { return }
         let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
+        // An operator who corrects a file does so while starts fail, each of which comes here.
+        for _ in 0..<Self.maximumAttempts where try writeBlocks(files: files) { return }
+        throw BastionError(.busy, "could not write \"\(layout.hbaFile)\": it keeps changing")
+    }
+
+    /// - Returns: false if a file was edited meanwhile; nothing is written then.
+    private func writeBlocks(files: AccessRuleFiles) throws(BastionError) -> Bool {
+        let stamps: [FileStamp?] = [FileStamp(layout.hbaFile), FileStamp(layout.identFile)]
         let present: AccessText = try files.operatorText()
         let hba: String = replacement?.hba ?? present.hba
         let block: [String] = (mark.map { [ManagedBlock.markPrefix + $0] } ?? []) + accessRules + derivedRules(from: hba, files: files)
         // The mark is written last: after a crash, both files are written again.
-        try write(block: identRules, operatorText: replacement?.ident ?? present.ident ?? "", to: layout.identFile)
-        try write(block: block, operatorText: hba, to: layout.hbaFile)
+        let texts: [String] = [
+            ManagedBlock.text(block: identRules, operatorText: replacement?.ident ?? present.ident ?? ""),
+            ManagedBlock.text(block: block, operatorText: hba),
+        ]
+        guard stamps == [FileStamp(layout.hbaFile), FileStamp(layout.identFile)] else { return false }
+        for (text, path) in zip(texts, [layout.identFile, layout.hbaFile]) {
+            try DurableFiles.update(text, at: path, mode: Self.mode(of: path))
+        }
+        return true
     }
 
     /// Whether this server's files carry our parts already.
     var isInPlace: Bool {
         get throws(BastionError) { try Files.read(layout.configFile)?.contains(LocalConfiguration.includeMark) ?? false }
-    }
-
-    private func write(block: [String], operatorText: String, to path: String) throws(BastionError) {
-        try DurableFiles.update(ManagedBlock.text(block: block, operatorText: operatorText), at: path, mode: Self.mode(of: path))
     }
 
     /// The lines that depend on the operator's rules.
@@ -121,7 +133,7 @@ struct LocalConfiguration: Sendable {
 
     /// Quoted, so that a role called `all` or one with a space means itself.
     private static func word(_ text: String, isAddress: Bool = false) -> String {
-        let plain = text.filter { $0 != "\"" && $0 != "\n" && $0 != "\r" }
+        let plain = String(decoding: text.utf8.filter { !"\"\n\r".utf8.contains($0) }, as: UTF8.self)
         return isAddress ? plain : "\"\(plain)\""
     }
 

@@ -26,7 +26,7 @@ enum OperatorSettings {
     static func commandLineValues(layout: ConfigurationLayout, input: PostgresSettingsInput) -> CommandLineValues {
         func values(in file: String) -> [String: String] {
             let found: [Entry] = entries(of: Set(PostmasterCommand.ownedDefaults.keys), in: file)
-            return Dictionary(found.map { ($0.name, $0.value) }) { _, last in last }
+            return Dictionary(found.map { ($0.name, input.configured.canonical(value: $0.value, of: $0.name, input: input)) }) { $1 }
         }
         return CommandLineValues(
             configured: values(in: layout.configFile), altered: values(in: input.dataDirectory + "/postgresql.auto.conf"))
@@ -39,28 +39,42 @@ enum OperatorSettings {
     }
 
     /// In the order in which they are written; the last one counts.
-    static func entries(of names: Set<String>, in file: String, depth: Int = depth) -> [Entry] {
-        guard depth > 0 else { return [] }
+    static func entries(of names: Set<String>, in file: String) -> [Entry] {
+        var found: [Entry] = []
+        walk(file: file, depth: depth, onPath: { _ in }, onEntry: { if names.contains($0.name) { found.append($0) } })
+        return found
+    }
+
+    /// Every file and directory that PostgreSQL would look at, also those that do not exist.
+    static func files(from file: String) -> [String] {
+        var paths: [String] = []
+        walk(file: file, depth: depth, onPath: { paths.append($0) }, onEntry: { _ in })
+        return paths
+    }
+
+    private static func walk(file: String, depth: Int, onPath: (String) -> Void, onEntry: (Entry) -> Void) {
+        guard depth >= 0 else { return }
+        onPath(file)
         let text: SettingsText
-        do { text = try SettingsText(file: file) } catch { return [] }
-        return text.lines.flatMap { line -> [Entry] in
-            guard let (name, value) = line.setting, !line.text.hasSuffix(LocalConfiguration.includeMark) else { return [] }
-            let own: [Entry] = names.contains(name) ? [Entry(name: name, value: value, file: file)] : []
-            switch name {
-            case "include", "include_if_exists": return own + entries(of: names, in: path(value, beside: file), depth: depth - 1)
-            case "include_dir":
-                let folder = path(value, beside: file)
-                return own + files(in: folder).flatMap { entries(of: names, in: "\(folder)/\($0)", depth: depth - 1) }
-            default: return own
+        do { text = try SettingsText(file: file) } catch { return }
+        for line in text.lines {
+            guard let (name, value) = line.setting, !line.text.hasSuffix(LocalConfiguration.includeMark) else { continue }
+            onEntry(Entry(name: name, value: value, file: file))
+            guard ["include", "include_if_exists", "include_dir"].contains(name) else { continue }
+            let place = path(value, beside: file)
+            if name == "include_dir" { onPath(place) }
+            for included in name == "include_dir" ? files(in: place).map({ "\(place)/\($0)" }) : [place] {
+                walk(file: included, depth: depth - 1, onPath: onPath, onEntry: onEntry)
             }
         }
     }
 
     private static func path(_ text: String, beside file: String) -> String {
-        text.hasPrefix("/") ? text : Paths.parent(of: file) + "/" + text
+        text.utf8.first == UInt8(ascii: "/") ? text : Paths.parent(of: file) + "/" + text
     }
 
     private static func files(in folder: String) -> [String] {
-        Files.names(in: folder).filter { $0.hasSuffix(".conf") && !$0.hasPrefix(".") }
+        Files.names(in: folder).filter { $0.utf8.reversed().starts(with: ".conf".utf8.reversed()) && $0.utf8.first != UInt8(ascii: ".") }
+            .sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }
 }

@@ -61,7 +61,7 @@ struct SecretStore: Sendable {
     func writePassfiles(forReceiver: Bool?, lasting: Bool = true) throws(BastionError) {
         guard let secrets = try load() else { return }
         // A password that was kept from Patroni may contain the file's separator.
-        let replicationPassword: String = secrets.replicationPassword.replacing("\\", with: "\\\\").replacing(":", with: "\\:")
+        let replicationPassword: String = secrets.replicationPassword.escaping("\\:", with: "\\")
         let text = """
             *:*:*:\(input.replicationUser):\(replicationPassword)
             *:*:*:\(input.rewindUser):\(secrets.rewindPassword)

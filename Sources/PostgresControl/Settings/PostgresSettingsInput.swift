@@ -81,6 +81,10 @@ package struct PostgresSettingsInput: Sendable {
     /// Shared by all copies as well.
     let starts: StartLog
     let parameters = KnownParameters()
+    let configured: ConfiguredValues = ConfiguredValues()
+    /// When the running server last read its configuration files.
+    let filesReadAt: LiveValue<String?> = LiveValue(nil)
+    let readBack: SettingsReadBack = SettingsReadBack()
 
     package init(
         binDirectory: String, dataDirectory: String, stateDirectory: String, socketDirectory: String, port: Int,
@@ -93,7 +97,7 @@ package struct PostgresSettingsInput: Sendable {
         self.port = port
         self.listenAddresses = listenAddresses
         self.logFile = logFile
-        starts = StartLog(logFile)
+        starts = StartLog()
     }
 }
 

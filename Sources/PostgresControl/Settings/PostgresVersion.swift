@@ -67,7 +67,31 @@ struct PostgresVersion: Sendable, Hashable {
         return settings
     }
     /// The settings that limit the replication slots and origins that recovery can load. `pg_control` records none of them.
-    var replicationStateLimits: [String] { ["max_replication_slots"] + (major >= 18 ? ["max_active_replication_origins"] : []) }
+    var replicationStateLimits: [String] { ["max_replication_slots"] + (originLimitSetting.map { [$0] } ?? []) }
+    var originLimitSetting: String? { major >= 18 ? "max_active_replication_origins" : nil }
+    /// From this version, `pg_upgrade` keeps logical slots, and the tables and positions of subscriptions.
+    var upgradeKeepsReplicationState: Bool { major >= 17 }
+    /// `ANALYZE ONLY` leaves the partitions out.
+    var analyzesParentAlone: Bool { major >= 18 }
+    /// `pg_database_collation_actual_version`.
+    var hasDatabaseCollationVersion: Bool { major >= 15 }
+    /// The two statements of a base backup. The second returns the last WAL file and `backup_label`, without waiting for the archive.
+    var backupStatements: (start: String, stop: String) {
+        let (start, stop) =
+            major >= 15
+            ? ("pg_backup_start('pgbastion rehearsal', true)", "pg_backup_stop(false)")
+            : ("pg_start_backup('pgbastion rehearsal', true, false)", "pg_stop_backup(false, false)")
+        return ("SELECT pg_walfile_name(\(start) + 1)", "SELECT pg_walfile_name(lsn), labelfile FROM \(stop)")
+    }
+    /// Writes a WAL record that changes nothing. For a logical slot, `pg_upgrade` counts even an empty commit as pending.
+    var harmlessRecordStatement: String { major >= 16 ? "SELECT pg_log_standby_snapshot()" : "SELECT pg_current_xact_id()" }
+    /// With these a server touches nothing outside its data directory, and needs little memory, whatever its files say.
+    var isolatingSettings: [String] {
+        [
+            "ssl=off", "archive_command=", "logging_collector=off", "log_destination=stderr", "lc_messages=C", "shared_buffers=64MB",
+            "huge_pages=off", "max_logical_replication_workers=0", "synchronous_standby_names=", "external_pid_file=", "autovacuum=off",
+        ] + (major >= 15 ? ["archive_library="] : ["stats_temp_directory=pg_stat_tmp"]) + (major >= 17 ? ["event_triggers=off"] : [])
+    }
     var slotSizeLimit: [String: String] { major >= 13 ? ["max_slot_wal_keep_size": "16GB"] : [:] }
 
     /// From the text of the file `PG_VERSION`, for example `15`.

@@ -61,6 +61,10 @@ extension PostmasterCommand {
         logFile = input.logFile
     }
 
+    func value(of name: String) -> String? {
+        arguments.last { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
+    }
+
     /// D58: the sizes with which a standby cannot replay WAL that was written under the values of `control`.
     static func insufficientSettings(running: [String: Int], control: ControlData) -> [String] {
         running.filter { name, value in

@@ -42,29 +42,7 @@ enum ServerEnvironment {
 
     /// `NAME = value` or `NAME = 'any value'`, as in `postgresql.conf`.
     static func parse(_ text: String) -> [String: String] {
-        var values: [String: String] = [:]
-        for line in text.split(separator: "\n") {
-            guard let match = line.wholeMatch(of: /\s*([A-Za-z0-9_.\-]+)(?:\s*=\s*|\s+)(?:'((?:[^'\\]|''|\\.)*)'|([^\s'#]+))\s*(?:#.*)?/)
-            else { continue }
-            values[String(match.1)] = match.2.map { unquoted($0) } ?? match.3.map(String.init) ?? ""
-        }
-        return values
-    }
-
-    /// The text of a quoted value, up to its closing quote.
-    static func unquoted(_ text: Substring) -> String {
-        var result = ""
-        var rest = text
-        while let character = rest.popFirst() {
-            // A quote is written twice, anything else behind a backslash.
-            if character == "\\" || (character == "'" && rest.first == "'") {
-                if let next = rest.popFirst() { result.append(next) }
-            } else if character == "'" {
-                break
-            } else {
-                result.append(character)
-            }
-        }
-        return result
+        let assignments = SettingsText(text).lines.compactMap { line in line.assignment.flatMap { $0.name == line.text ? nil : $0 } }
+        return Dictionary(assignments.map { ($0.name, $0.value) }) { _, last in last }
     }
 }

@@ -35,11 +35,8 @@ package struct SettingCheck: Sendable {
     }
 
     private func show(name: String, setTo value: String?) async throws(BastionError) -> ProgramResult {
-        let given: [String] = value.map { ["-c", "\(name)=\($0)"] } ?? []
-        return try await programs.run(
-            "postgres",
-            ["-C", name, "-D", dataDirectory, "-c", "config_file=\(configFile)"] + given
-                + ["-c", "log_min_messages=warning", "-c", "lc_messages=C"], within: .seconds(20))
+        try await programs.show(
+            setting: name, dataDirectory: dataDirectory, configFile: configFile, overrides: value.map { ["\(name)=\($0)"] } ?? [])
     }
 
     private static func reason(_ result: ProgramResult) -> String {

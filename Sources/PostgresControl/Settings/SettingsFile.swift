@@ -102,7 +102,7 @@ enum ConnectionText {
                 || "._-/:".utf8.contains(byte)
         }
         if plain && !value.isEmpty { return value }
-        return "'" + value.flatMap { $0 == "'" || $0 == "\\" ? ["\\", $0] : [$0] } + "'"
+        return "'" + value.escaping("'\\", with: "\\") + "'"
     }
 
     /// The value of one key of a connection string in keyword form; nil when it has none.

@@ -1,15 +1,16 @@
 import ClusterModel
 import DataCore
-import Glibc
 import Host
 
-/// Finds what speaks against a major upgrade of this node's running server, and changes nothing.
+/// Finds what speaks against a major upgrade of this node's running server, and changes no data.
 actor UpgradeChecker: ServerComponent {
     private struct Inventory {
         var libraries: Set<String> = []
         var extensions: Set<String> = []
         var unloggedTables: [String] = []
         var catalogBytes: UInt64 = 0
+        /// Changes with the schema, the roles, the settings, the slots and the subscriptions.
+        var fingerprint: [String] = []
     }
 
     private static let programNames: [String] = [
@@ -18,11 +19,18 @@ actor UpgradeChecker: ServerComponent {
     ]
     /// Limit: room for the empty cluster and the WAL of `pg_upgrade`, beside two copies of the catalog.
     private static let spareBytes: UInt64 = 256 << 20
+    /// Limit: a rehearsal of an unchanged cluster counts this long, so that a command's preview and its run share one.
+    private static let rehearsalLifetime: Duration = .seconds(120)
+    private static let fingerprintedCatalogs: [String] = [
+        "pg_class", "pg_attribute", "pg_depend", "pg_proc", "pg_type", "pg_rewrite", "pg_subscription_rel", "pg_subscription", "pg_authid",
+        "pg_database", "pg_db_role_setting", "pg_shdepend", "pg_tablespace",
+    ]
 
     let server: LocalServer
     private let parameters: ParameterReader
     private let executor: QueueExecutor = QueueExecutor(label: "pgbastion.upgrade-check")
     private var isChecking: Bool = false
+    private var rehearsed: (at: ContinuousClock.Instant, subject: [String], findings: UpgradeRehearsal.Findings)?
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
     init(server: LocalServer, parameters: ParameterReader) {
@@ -49,14 +57,19 @@ actor UpgradeChecker: ServerComponent {
         problems["upgrade.extensions"] = await extensionProblem(inventory: inventory, programs: programs)
         problems["upgrade.disk"] = diskProblem(catalogBytes: inventory.catalogBytes)
         guard isPrimary else { return problems }
-        if problems["upgrade.files"] == nil, problems["upgrade.disk"] == nil {
-            problems["upgrade.pg_upgrade"] = try await trialProblem(to: to, mode: mode, programs: programs)
+        if ["upgrade.files", "upgrade.disk", "upgrade.configuration"].allSatisfy({ problems[$0] == nil }) {
+            problems.merge(try await rehearse(to: to, mode: mode, programs: programs, fingerprint: inventory.fingerprint)) { $1 }
         }
         if !inventory.unloggedTables.isEmpty {
             let names: String = inventory.unloggedTables.prefix(5).joined(separator: ", ")
             problems["upgrade.unlogged_tables"] = "unlogged relations would be emptied, as by a switchover: \(names)"
         }
         return problems
+    }
+
+    /// What a daemon that ended during a rehearsal has left.
+    func deleteAbandonedCopies() throws(BastionError) {
+        if !isChecking { try UpgradeRehearsal.deleteCopies(input: input) }
     }
 
     /// Safety: a rollback deletes what lies under these names, so nothing may be there before.
@@ -82,38 +95,41 @@ actor UpgradeChecker: ServerComponent {
     }
 
     private func inventory() async throws(BastionError) -> Inventory {
+        let fingerprints: [String] = Self.fingerprintedCatalogs.map { "SELECT count(*) || ' ' || sum(xmin::text::bigint) FROM \($0)" }
         let batch: String = """
             SELECT DISTINCT probin FROM pg_proc WHERE probin IS NOT NULL AND oid >= 16384;
             SELECT extname FROM pg_extension;
             SELECT current_database() || '.' || oid::regclass FROM pg_class
               WHERE relpersistence = 'u' AND relkind IN ('r', 'S') AND pg_relation_size(oid) > 0 ORDER BY 1 LIMIT 5;
-            SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND oid < 16384 AND relname <> 'pg_largeobject'
+            SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND oid < 16384 AND relname <> 'pg_largeobject';
+            \(fingerprints.joined(separator: " UNION ALL "))
             """
-        var inventory: Inventory = Inventory()
-        let preloaded: String = try await query("SHOW shared_preload_libraries", "read the preloaded libraries").value ?? ""
-        inventory.libraries = Set(preloaded.split { ", \"".contains($0) }.map(String.init))
-        let databases: SQLTable = try await query("SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1", "list the databases")
-        let input: PostgresSettingsInput = self.input
-        for database in databases.rows.compactMap({ $0[0] }) {
-            let session: SQLSession = SQLSession(label: "upgrade", database: .exact) {
-                LocalConnection.parameters(input).merging(["dbname": database]) { _, own in own }
-            }
-            let columns: [[String]]
-            do { columns = try await session.run(batch, within: .seconds(60)).map { $0.rows.compactMap { $0[0] } } } catch {
-                throw error.error("could not inspect database \"\(database)\"")
-            }
-            await session.close()
+        let clusterBatch: String = """
+            SELECT unnest(string_to_array(setting, ',')) FROM pg_settings
+              WHERE name IN ('shared_preload_libraries', 'session_preload_libraries')
+            UNION SELECT plugin FROM pg_replication_slots WHERE plugin IS NOT NULL AND NOT temporary;
+            SELECT concat(name, '=', setting) FROM pg_file_settings UNION ALL SELECT r::text FROM pg_hba_file_rules r
+            UNION ALL SELECT slot_name FROM pg_replication_slots UNION ALL SELECT gid FROM pg_prepared_xacts
+            """
+        let sessions = DatabaseSessions(parameters: LocalConnection.parameters(input))
+        let cluster: [SQLTable] = try await sessions.withoutConversion.run(clusterBatch, in: nil, purpose: "read the preloaded libraries")
+        var inventory = Inventory(
+            libraries: Set(cluster[0].column.map { $0.replacing("\"", with: "").trimmedLine }), fingerprint: cluster[1].column)
+        for database in try await sessions.names() {
+            let columns: [[String]] = try await sessions.withoutConversion.run(batch, in: database, purpose: "read the catalog").map(
+                \.column)
             inventory.libraries.formUnion(columns[0])
             inventory.extensions.formUnion(columns[1])
             inventory.unloggedTables += columns[2]
             inventory.catalogBytes += columns[3].first.flatMap { UInt64($0) } ?? 0
+            inventory.fingerprint += columns[4]
         }
         return inventory
     }
 
     private func configurationProblem(programs: String) async throws(BastionError) -> String? {
-        let arguments: [String] = ["-C", "port", "-D", input.dataDirectory, "-c", "config_file=" + (try layout().configFile)]
-        let result: ProgramResult = try await ProgramRunner(binDirectory: programs).run("postgres", arguments, within: .seconds(10))
+        let result: ProgramResult = try await ProgramRunner(binDirectory: programs).show(
+            setting: "port", dataDirectory: input.dataDirectory, configFile: try layout().configFile)
         guard !result.succeeded else { return nil }
         let reasons: [Substring] = result.errors.compactMap { $0.split(separator: ":  ").last }
         return "the new version rejects the configuration: " + reasons.prefix(4).joined(separator: "; ")
@@ -142,22 +158,27 @@ actor UpgradeChecker: ServerComponent {
         return nil
     }
 
-    private func trialProblem(to: Int, mode: PostgresUpgrade.Mode, programs: String) async throws(BastionError) -> String? {
-        let directory: String = DataPlace(input.dataDirectory).aside(OwnedPath.UpgradeName.check.rawValue)
-        let reason: String = "the empty cluster for pg_upgrade --check"
-        // A check that was interrupted may have left its server.
-        try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
-        try TreeDeleter(input).delete(generated: directory, reason: reason)
-        var problem: String?
-        do throws(BastionError) {
-            let tools: UpgradePrograms = try await UpgradePrograms(newPrograms: programs, parameters: parameters)
-            try await tools.initialize(
-                directory: directory, walDirectory: nil, version: PostgresVersion(major: to), isDurable: false, session: session)
-            try await tools.check(new: directory, mode: mode)
-        } catch {
-            problem = error.description
+    /// - Returns: The problems by check, and the notes.
+    private func rehearse(
+        to: Int, mode: PostgresUpgrade.Mode, programs: String, fingerprint: [String]
+    ) async throws(BastionError) -> [String: String] {
+        let subject: [String] = fingerprint + [programs, mode.rawValue]
+        if rehearsed.map({ $0.subject != subject || ContinuousClock.now - $0.at > Self.rehearsalLifetime }) ?? true {
+            rehearsed = nil
+            try UpgradeRehearsal.deleteCopies(input: input)
+            var failure: BastionError?
+            do throws(BastionError) {
+                let tools = try await UpgradePrograms(newPrograms: programs, to: to, parameters: parameters, isRehearsal: true)
+                let findings = try await UpgradeRehearsal(input: input, layout: try layout(), tools: tools, mode: mode).run()
+                rehearsed = (.now, subject, findings)
+            } catch {
+                failure = error
+            }
+            try UpgradeRehearsal.deleteCopies(input: input)
+            if let failure { return ["upgrade.pg_upgrade": failure.description] }
         }
-        try TreeDeleter(input).delete(generated: directory, reason: reason)
-        return problem
+        var problems: [String: String] = [PostgresUpgradeRequest.notesKey: rehearsed?.findings.notes.joined(separator: "\n") ?? ""]
+        problems["upgrade.lost_objects"] = UpgradeRehearsal.note("pg_upgrade does not keep", names: rehearsed?.findings.lost ?? [])
+        return problems
     }
 }

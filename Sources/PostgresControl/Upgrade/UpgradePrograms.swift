@@ -1,83 +1,136 @@
 import ClusterModel
+import DataCore
 import Glibc
 import Host
 
-/// Runs `initdb` and `pg_upgrade` of the new version. Their servers listen on a private socket only.
+/// Runs `initdb` and `pg_upgrade` of the new version, for a rehearsal exactly as for the upgrade itself. Their servers listen on a private
+/// socket only, and have a configuration of their own.
 struct UpgradePrograms: Sendable {
     /// Limit: databases that `pg_upgrade` and `vacuumdb` work on at once.
     static let jobs: Int = min(max(sysconf(Int32(_SC_NPROCESSORS_ONLN)), 1), 8)
     /// Limit: lines kept of each of `pg_upgrade`'s own logs and reports.
     private static let keptLines: Int = 40
+    /// Limit: the command waits half an hour for all checks.
+    private static let rehearsalTimeout: Duration = .seconds(1700)
+    /// What reading and restoring a schema may depend on, besides the settings of extensions.
+    private static let keptSettings: [String] = [
+        "shared_preload_libraries", "dynamic_library_path", "extension_control_path", "track_commit_timestamp", "archive_mode",
+        "max_stack_depth", "max_files_per_process", "dynamic_shared_memory_type", "shared_memory_type",
+    ]
 
+    let from: PostgresVersion
+    let to: PostgresVersion
     private let input: PostgresSettingsInput
-    private let oldPrograms: String
+    private let oldRunner: ProgramRunner
     private let runner: ProgramRunner
-    private let layout: ConfigurationLayout
     /// What both servers start with, so that the control files keep the values that replicas depend on.
-    private let settings: [String]
-    private let preloadedLibraries: String
+    private let sizes: [String]
+    private let originLimit: [String]
+    private let timeout: Duration?
+
+    private var configFile: String { input.upgradeDirectory + "/postgresql.conf" }
+    private var hbaFile: String { input.upgradeDirectory + "/pg_hba.conf" }
 
     /// Reads the old data directory, which must be in place.
-    init(newPrograms: String, parameters: ParameterReader) async throws(BastionError) {
+    ///
+    /// - Parameter isRehearsal: The background workers of extensions do not run, because they may act on other systems.
+    init(newPrograms: String, to: Int, parameters: ParameterReader, isRehearsal: Bool = false) async throws(BastionError) {
         input = parameters.server.input
-        oldPrograms = input.binDirectory
-        layout = try await parameters.layout()
+        from = try await parameters.version()
+        self.to = PostgresVersion(major: to)
         let command: PostmasterCommand = try await parameters.command(asStandby: false)
-        let names: [String] = Array(PostmasterCommand.ownedDefaults.keys) + ["wal_log_hints"]
-        settings = command.arguments.filter { argument in names.contains { argument.hasPrefix($0 + "=") } }
-        preloadedLibraries = try await parameters.configured("shared_preload_libraries", layout).replacing("\"", with: "")
+        let names: [String] = PostmasterCommand.ownedDefaults.keys.sorted() + ["wal_log_hints"]
+        sizes = names.map { "\($0)=\(command.value(of: $0) ?? "")" } + (isRehearsal ? ["max_worker_processes=0"] : [])
+        originLimit = self.to.originLimitSetting.map { ["\($0)=\(command.value(of: "max_replication_slots") ?? "10")"] } ?? []
+        timeout = isRehearsal ? Self.rehearsalTimeout : nil
         try DurableFiles.makeDirectory(input.upgradeDirectory)
-        runner = ProgramRunner(
-            binDirectory: newPrograms, environment: [LeftoverPrograms.mark: input.dataDirectory], workingDirectory: input.upgradeDirectory)
+        let mark: [String: String] = [LeftoverPrograms.mark: isRehearsal ? UpgradeRehearsal.directory(input: input) : input.dataDirectory]
+        oldRunner = ProgramRunner(binDirectory: input.binDirectory, environment: mark, workingDirectory: input.upgradeDirectory)
+        runner = ProgramRunner(binDirectory: newPrograms, environment: mark, workingDirectory: input.upgradeDirectory)
+    }
+
+    /// The node's own files are not used: they may name paths in a data directory that has moved, and versions 17.0 to 17.5 do not start
+    /// under `pg_upgrade` while a file sets `max_slot_wal_keep_size`.
+    ///
+    /// - Parameter sessions: Of the running server, which knows what its files say.
+    func writeConfiguration(sessions: DatabaseSessions) async throws(BastionError) {
+        let question: String = """
+            SELECT DISTINCT ON (1) lower(name), setting FROM pg_file_settings
+            WHERE lower(name) IN (\(Self.keptSettings.map(ServerWorker.literal).joined(separator: ", ")))
+              OR (name ~ '[.]' AND name !~ '^pgbastion[.]') ORDER BY 1, seqno DESC
+            """
+        let rows: [[String?]] = try await sessions.withoutConversion.run(question, in: nil, purpose: "read the settings")[0].rows
+        try DurableFiles.write(rows.map { "\($0[0] ?? "") = \(SettingsText.quoted($0[1] ?? ""))\n" }.joined(), to: configFile)
+        try DurableFiles.update("local all all trust\n", at: hbaFile)
     }
 
     /// An empty cluster that matches the running one.
-    func initialize(
-        directory: String, walDirectory: String?, version: PostgresVersion, isDurable: Bool, session: SQLSession
-    ) async throws(BastionError) {
+    func initialize(directory: String, walDirectory: String?, isDurable: Bool, sessions: DatabaseSessions) async throws(BastionError) {
         let question: String = "SELECT pg_encoding_to_char(encoding), datcollate, datctype FROM pg_database WHERE datname = 'template0'"
-        let locale: [String] = try await session.query(question, purpose: "read the locale").rows.first?.compactMap(\.self) ?? []
+        let locale: [String] = try await sessions.run(question, in: nil, purpose: "read the locale")[0].rows.first?.compactMap(\.self) ?? []
         let control: ControlData = try await ControlData(directory: input.dataDirectory, input: input)
         var arguments: [String] = ["-D", directory, "-U", input.superuser, "--auth=trust", "--wal-segsize=\(control.segmentBytes >> 20)"]
         arguments += zip(["--encoding=", "--lc-collate=", "--lc-ctype="], locale).map { $0 + $1 }
-        arguments += version.checksumOptions(isEnabled: control.file.hasChecksums)
+        arguments += to.checksumOptions(isEnabled: control.file.hasChecksums)
         if let walDirectory { arguments.append("--waldir=" + walDirectory) }
         if LocalConfiguration.mode(of: input.dataDirectory) & 0o040 != 0 { arguments.append("--allow-group-access") }
         if !isDurable { arguments.append("--no-sync") }
         let result: ProgramResult = try await runner.run("initdb", arguments, within: .seconds(300))
-        guard result.succeeded else { throw result.error("could not run initdb of PostgreSQL \(version.major)") }
+        guard result.succeeded else { throw result.error("could not run initdb of PostgreSQL \(to.major)") }
     }
 
-    /// `pg_upgrade --check` against the running server.
-    func check(new: String, mode: PostgresUpgrade.Mode) async throws(BastionError) {
-        try await run(old: input.dataDirectory, new: new, mode: mode, arguments: ["--check", "-p", "\(input.port)"], limit: .seconds(1800))
+    func oldServer(in directory: String) -> PrivateServer {
+        PrivateServer(
+            input: input, programs: oldRunner, version: from, directory: directory, settings: oldSettings(directory: directory),
+            isBinaryUpgrade: true)
     }
 
-    /// It has no time limit of its own: the Raft leader has one for the whole pause. The caller must flush the result.
-    func upgrade(old: String, new: String, mode: PostgresUpgrade.Mode) async throws(BastionError) {
-        let rules: String = input.upgradeDirectory + "/pg_hba.conf"
-        try DurableFiles.update("local all all trust\n", at: rules)
-        // An empty archive_command keeps what is not archived yet, and cannot block the shutdown.
-        let own: [String] = [
-            "config_file=" + layout.moved(from: input.dataDirectory, to: old).configFile, "data_directory=" + old, "hba_file=" + rules,
-            "ssl=off", "archive_command=",
-        ]
-        let arguments: [String] = ["-p", privatePort, "-o", try options(settings: settings + own), "--jobs=\(Self.jobs)", "--no-sync"]
-        try await run(old: old, new: new, mode: mode, arguments: arguments, limit: nil)
+    /// With the node's own configuration and access rules.
+    func newServer(in directory: String, layout: ConfigurationLayout) -> PrivateServer {
+        let files: [String] = ["config_file=" + layout.configFile, "hba_file=" + layout.hbaFile, "ident_file=" + layout.identFile]
+        let settings: [String] = sizes + originLimit + to.isolatingSettings + files + ["data_directory=" + directory]
+        return PrivateServer(input: input, programs: runner, version: to, directory: directory, settings: settings)
+    }
+
+    /// Only a rehearsal has a time limit here: the Raft leader has one for the whole pause. The caller must flush the result.
+    ///
+    /// - Parameter expendableSlots: Left behind if `pg_upgrade` would refuse them.
+    func upgrade(old: String, new: String, mode: PostgresUpgrade.Mode, expendableSlots: [String]) async throws(BastionError) {
+        var state = ReplicationState()
+        // The file of `pg_replication_origin` is empty if there has never been a subscription or another origin.
+        if !expendableSlots.isEmpty || FileStatus(of: old + "/global/6000")?.size != 0 {
+            let refused: [String] = try await oldServer(in: old).run { sessions throws(BastionError) in
+                state = try await ReplicationState(reading: sessions, version: from)
+                return try await SlotsLeftBehind.select(among: expendableSlots, sessions: sessions)
+            }
+            try SlotsLeftBehind(dataDirectory: old).setAside(slots: refused)
+        }
+        try await run(old: old, new: new, mode: mode)
         // The old files are deleted by `postgres upgrade-finalize`, and have other names by then.
         try DurableFiles.remove(input.upgradeDirectory + "/delete_old_cluster.sh")
+        guard !state.isEmpty else { return }
+        let server = PrivateServer(input: input, programs: runner, version: to, directory: new, settings: newSettings)
+        try await server.run { [state] sessions throws(BastionError) in try await state.restore(sessions: sessions) }
     }
 
-    private var privatePort: String { input.port == 50432 ? "50433" : "50432" }
+    /// A rollback needs the WAL that the archive, a replica or a slot still lacks.
+    private func oldSettings(directory: String) -> [String] {
+        sizes + from.isolatingSettings
+            + ["config_file=" + configFile, "data_directory=" + directory, "hba_file=" + hbaFile, "wal_keep_size=1000000GB"]
+    }
 
-    private func run(old: String, new: String, mode: PostgresUpgrade.Mode, arguments: [String], limit: Duration?) async throws(BastionError)
-    {
-        let common: [String] = [
-            "--" + mode.rawValue, "-b", oldPrograms, "-B", runner.binDirectory, "-d", old, "-D", new, "-U", input.superuser,
-            "-s", input.socketDirectory, "-P", privatePort,
-            "-O", try options(settings: settings + ["shared_preload_libraries=" + preloadedLibraries]),
+    private var newSettings: [String] {
+        sizes + originLimit + to.isolatingSettings + ["config_file=" + configFile, "archive_mode=off", "track_commit_timestamp=off"]
+    }
+
+    private func run(old: String, new: String, mode: PostgresUpgrade.Mode) async throws(BastionError) {
+        let port: String = "\(PrivateServer.port(beside: input))"
+        let arguments: [String] = [
+            "--" + mode.rawValue, "-b", oldRunner.binDirectory, "-B", runner.binDirectory, "-d", old, "-D", new, "-U", input.superuser,
+            "-s", input.socketDirectory, "-p", port, "-P", port, "--jobs=\(Self.jobs)", "--no-sync",
+            "-o", try PrivateServer.options(settings: oldSettings(directory: old)), "-O", try PrivateServer.options(settings: newSettings),
         ]
-        let result: ProgramResult = try await runner.run("pg_upgrade", common + arguments, within: limit)
+        let result: ProgramResult = try await runner.run("pg_upgrade", arguments, within: timeout)
         let reports: [(name: String, lines: [String])] = try reports(in: new + "/pg_upgrade_output.d")
         let log: String = input.upgradeDirectory + "/pg_upgrade.log"
         let text: [String] = result.lines + reports.flatMap { ["-- " + $0.name] + $0.lines }
@@ -90,15 +143,6 @@ struct UpgradePrograms: Sendable {
         let words: [Substring] = (explanation.prefix(8) + findings.prefix(8)).flatMap { $0.split(separator: " ") }
         throw BastionError(
             .failed, "pg_upgrade failed", detail: words.isEmpty ? result.status : words.joined(separator: " "), hint: "see \(log)")
-    }
-
-    /// `pg_upgrade` passes them through two shells.
-    private func options(settings: [String]) throws(BastionError) -> String {
-        if let unsafe: String = settings.first(where: { $0.replacing("$libdir/", with: "").contains { "'\"`$\\".contains($0) } }) {
-            throw BastionError(
-                .preconditionFailed, "cannot pass \(unsafe) to pg_upgrade: it contains a quote, a backslash or a dollar sign")
-        }
-        return settings.map { "-c '\($0.replacing("$libdir/", with: ""))'" }.joined(separator: " ")
     }
 
     /// They are in the new data directory, which is deleted after a failure.

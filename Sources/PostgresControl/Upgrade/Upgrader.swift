@@ -50,9 +50,11 @@ actor Upgrader: ServerComponent {
         let session: SQLSession = SQLSession(label: "upgrade") { LocalConnection.parameters(input) }
         do throws(BastionError) {
             if input.nodeName == upgrade.primary.rawValue {
-                try await UpgradePrograms(newPrograms: programs, parameters: parameters).initialize(
-                    directory: swap.directory(.new), walDirectory: swap.walDirectory(.new), version: PostgresVersion(major: upgrade.to),
-                    isDurable: true, session: session)
+                let tools = try await UpgradePrograms(newPrograms: programs, to: upgrade.to, parameters: parameters)
+                let sessions = DatabaseSessions(parameters: LocalConnection.parameters(input))
+                try await tools.writeConfiguration(sessions: sessions)
+                try await tools.initialize(
+                    directory: swap.directory(.new), walDirectory: swap.walDirectory(.new), isDurable: true, sessions: sessions)
             }
             // Otherwise `flushNew` would write this backlog while clients wait.
             try DurableFiles.flushAll(on: input.dataDirectory)
@@ -81,7 +83,7 @@ actor Upgrader: ServerComponent {
                 journal = try await beginSwap(upgrade: upgrade)
                 guard source == nil else { return }
                 let programs: String = try await input.programs.find(major: upgrade.to, preferred: nil)
-                tools = try await UpgradePrograms(newPrograms: programs, parameters: parameters)
+                tools = try await UpgradePrograms(newPrograms: programs, to: upgrade.to, parameters: parameters)
             case .stage: if let source { try await link(swap: swap, source: source) }
             case .record(let stage): try journal.record(stage, input: input)
             case .displace:
@@ -99,7 +101,7 @@ actor Upgrader: ServerComponent {
 
     private func convert(upgrade: PostgresUpgrade, swap: VersionSwap, tools: UpgradePrograms) async throws(BastionError) {
         let (old, new): (String, String) = (swap.directory(.old), swap.directory(.new))
-        try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link)
+        try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link, expendableSlots: upgrade.expendableSlots ?? [])
         try swap.flushNew()
         try ManifestWriter(upgrade: upgrade, oldVersion: swap.journal.from, old: old, new: new).write()
         try copyConfiguration(into: new)
@@ -149,6 +151,27 @@ actor Upgrader: ServerComponent {
             let result: ProgramResult = try await runner.run("vacuumdb", common + pass, within: Self.analyzeTimeout)
             guard result.succeeded else { throw result.error("could not run vacuumdb") }
         }
+        try await analyzePartitionedTables(version: version)
+    }
+
+    /// Neither `vacuumdb` nor autovacuum analyzes them. One that fails does not keep the others waiting.
+    private func analyzePartitionedTables(version: PostgresVersion) async throws(BastionError) {
+        var connection: [String: String] = LocalConnection.parameters(input)
+        connection["options"] = SessionOptions.text(version.superuserOptions.merging(["lock_timeout": "0"]) { $1 })
+        let sessions = DatabaseSessions(parameters: connection)
+        let (statement, condition) = version.analyzesParentAlone ? ("ANALYZE ONLY ", "true") : ("ANALYZE ", "NOT relispartition")
+        let question: String = "SELECT oid::regclass FROM pg_class WHERE relkind = 'p' AND relpersistence <> 't' AND \(condition)"
+        var failure: BastionError?
+        for database in try await sessions.names() {
+            for table in try await sessions.run(question, in: database, purpose: "list the partitioned tables")[0].column {
+                do {
+                    try await sessions.run(statement + table, in: database, purpose: "analyze \(table)", within: Self.analyzeTimeout)
+                } catch {
+                    failure = failure ?? error
+                }
+            }
+        }
+        if let failure { throw failure }
     }
 
     // MARK: Rollback and end

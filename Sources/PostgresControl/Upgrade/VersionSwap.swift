@@ -47,6 +47,7 @@ struct VersionSwap: Sendable {
     /// The new data directory is not in place.
     func installOld() throws(BastionError) {
         try renameControlFile(from: "pg_control.old", to: "pg_control")
+        try moveBack(contentsOf: SlotsLeftBehind(dataDirectory: directory(.old)).directory, to: directory(.old) + "/pg_replslot")
         for location in journal.tablespaces.values.sorted() { try moveBack(contentsOf: inner(.old, of: location), to: location) }
         try ExternalConfiguration(input: input).move(from: journal.to, to: journal.from)
         try install(.old, identity: journal.dataID.map { DataIdentity(id: $0, inode: nil) } ?? .drawn())

@@ -73,7 +73,9 @@ package struct RunbookLibrary: Sendable {
     package init(_ sources: RunbookSources) throws(BastionError) {
         var found: [String: Entry] = [:]
         passedOver = sources.directories.flatMap { directory in
-            sources.list(directory).sorted().filter { $0.hasSuffix(".yml") }.map { "\(directory)/\($0)" }
+            sources.list(directory).sorted().filter { name in
+                !name.hasSuffix(".yaml") && [".yml", ".yaml"].contains(where: name.lowercased().hasSuffix)
+            }.map { "\(directory)/\($0)" }
         }
         for directory in sources.directories {
             for file in sources.list(directory).sorted() where file.hasSuffix(".yaml") && !file.hasSuffix(".test.yaml") {

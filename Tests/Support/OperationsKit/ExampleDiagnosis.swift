@@ -95,6 +95,7 @@ package enum ExampleDiagnosis {
         postgres.programVersion = 16
         postgres.dataDirectory = "/var/lib/data"
         postgres.dataVersion = 16
+        postgres.adoptionChanges = []
         postgres.postmasterPID = 4711
         postgres.serverIsInstalled = true
         postgres.guardedPID = 4711
