@@ -13,7 +13,9 @@ import Testing
         "consumer beyond fork", "no room for a clone", "data deleted to fit", "volume reverted", "long recovery", "hook refused",
         "scheduled operation done", "several synchronous replicas", "named standbys", "disturbance", "resumed",
         "killed while suspended", "machine lost for good", "last copy promoted", "rewind retried", "clone starts without its source",
-        "crashed standby diverged", "source lost while pg_rewind writes",
+        "crashed standby diverged", "source lost while pg_rewind writes", "major upgrade done", "major upgrade rolled back",
+        "major upgrade rolled back with its writes", "fault in a major upgrade", "demotion done", "demotion undone", "demotion diverged",
+        "differing replica",
     ]
 
     @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {

@@ -52,6 +52,7 @@ final class SimArchive {
 
     private func round() {
         sim.after(random.time(50...600)) { [self] in
+            guard sim.archive === self else { return }
             if random.chance(0.02) { downUntil = sim.now + random.time(1000...15_000) }
             if sim.now >= downUntil { for machine in sim.machines { step(machine) } }
             restoreTestCopy()

@@ -132,6 +132,7 @@ package final class CommitChecker {
 
     func acknowledged(_ row: UInt64, end: UInt64, on machine: SimMachine, _ sim: Simulation) {
         acknowledgedRows.insert(row)
+        if sim.majorUpgrade?.isDiscarded(machine.postgres.files) == true { return }
         surviving.insert(row)
         let synchronous = sim.checks.newestState.synchronous
         guard let server = machine.postgres.server else { return }

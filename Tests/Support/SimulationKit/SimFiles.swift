@@ -14,6 +14,7 @@ struct SimRecord: Hashable {
 /// A data directory, and what the adapter keeps beside it.
 struct SimFiles {
     var isPresent = false
+    var major = 17
     var systemIdentifier: UInt64 = 0
     var records: [SimRecord] = []
     /// So many records are durable.

@@ -20,7 +20,13 @@ extension SimPlan {
         plan.drawDisturbances(&random)
         plan.archives = !plan.followsAnother
         plan.hasForeignTimeline = seed % 20 == 13
+        plan.drawEnding(&random)
         return plan
+    }
+
+    private mutating func drawEnding(_ random: inout SimRandom) {
+        guard !breaksClocks, !losesMachine, !losesSource, !hasConsumer, programLevels.isEmpty, !faults.contains(.revertData) else { return }
+        ending = random.pick([.majorUpgrade, .majorUpgrade, .demotion, .differingReplica, nil]) ?? nil
     }
 
     private mutating func drawDisturbances(_ random: inout SimRandom) {

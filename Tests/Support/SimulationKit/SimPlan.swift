@@ -21,6 +21,8 @@ package struct SimPlan: Sendable {
     /// A point of the protocol at which a fault does the most harm.
     package enum Moment: Sendable, CaseIterable { case voted, leaseRequested, pledged, promoted, synchronousChange, slotsCopied }
 
+    package enum Ending: Sendable { case majorUpgrade, demotion, differingReplica }
+
     package struct Disk: Sendable {
         /// Its size, in copies of the data.
         var copies: Double
@@ -80,6 +82,8 @@ package struct SimPlan: Sendable {
     package var losesMachine = false
     /// After the faults have healed, the source of a clone or rewind is lost for good.
     package var losesSource = false
+    /// After the faults have healed, if no machine is lost.
+    package var ending: Ending?
     package var faults: [Fault] = []
     /// The moments at which further faults are injected.
     package var moments: Set<Moment> = []

@@ -14,6 +14,7 @@ extension SimPostgres {
             sim.random.time(5...30)
         case .stopReceiver: sim.random.time(sim.plan.answerTime)
         case .proveSynchronousWait: sim.random.time(1010...1200)
+        case .upgrade(.convert, _): sim.random.time(500...4000)
         case .checkpoint, .upgrade: sim.random.time(20...300)
         case .inspectStopped, .identifyUpstream: sim.random.time(20...120)
         case .clone: sim.random.time(400...1500)
@@ -26,6 +27,7 @@ extension SimPostgres {
         case .clone(let source, _, let keepOld):
             begin(SimReplacement(self, source: source, isRewind: false, keepOldSeconds: keepOld), staging: duration * 9 / 10)
         case .rewind(let source): begin(SimReplacement(self, source: source, isRewind: true), staging: duration / 2)
+        case .upgrade(let step, let record): upgrade.begin(step, of: record)
         case .stopReceiver(let settings):
             // The reload reaches the receiver some time before the action sees that it is gone.
             takeSettings(settings)
@@ -85,7 +87,7 @@ extension SimPostgres {
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             changeSlots(by: action)
         case .stopReceiver(let settings): return stopReceiver(settings)
-        case .identifyUpstream: return failed("no other cluster answers")
+        case .identifyUpstream(let endpoint, _): return identify(endpoint)
         case .checkpoint:
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             if server.phase == .primary { files.checkpointTimeline = files.timeline }
@@ -96,7 +98,7 @@ extension SimPostgres {
         case .inspectStopped: return inspect()
         case .freeReplay, .awaitPromotion, .clone, .rewind: break
         case .finishRejoin: files.marker = nil
-        case .upgrade: return failed("major upgrades are not simulated")
+        case .upgrade(let step, let record): if let failure = upgrade.finish(step, of: record) { return failed(failure) }
         case .quarantine:
             guard server == nil else { return failed("the server runs") }
             files.isPresent = false
@@ -105,6 +107,15 @@ extension SimPostgres {
     }
 
     private func failed(_ reason: String) -> PostgresOutcome { .failed(BastionError(.failed, reason)) }
+
+    private func identify(_ endpoint: PostgresEndpoint) -> PostgresOutcome {
+        guard let other = source(endpoint) else { return failed("no other cluster answers") }
+        let end = WALPosition(timeline: TimelineID(other.files.flushedTimeline), lsn: LSN(other.files.flushedEnd))
+        var identity = UpstreamIdentity(endpoint: endpoint, systemIdentifier: other.files.systemIdentifier, position: end)
+        identity.history = other.files.history.filter { $0.timeline < end.timeline }
+        identity.isInRecovery = other.server?.phase == .recovery
+        return .identified(identity)
+    }
 
     private func initialize() -> PostgresOutcome {
         guard !files.isPresent else { return .done }
@@ -201,7 +212,13 @@ extension SimPostgres {
         facts.archivedTimeline = sim.archive?.archivedTimeline
         facts.unfinishedJob = files.marker
         facts.dataID = files.isPresent || files.marker != nil ? files.dataID : nil
+        facts.upgrade = upgrade.journal
         guard files.isPresent else { return facts }
+        if sim.majorUpgrade != nil { facts.data = DataVersion(major: files.major, systemIdentifier: files.systemIdentifier) }
+        if let difference {
+            facts.readiness = Readiness()
+            facts.readiness?.add(differences: [difference])
+        }
         facts.control = files.control
         guard let server, server.acceptsSessions else {
             facts.sqlError = "the server does not answer"
@@ -212,7 +229,9 @@ extension SimPostgres {
             return facts
         }
         facts.server = serverFacts(server)
-        facts.readiness = promotionObstacle.map { Readiness(problems: [.init(message: $0, blocksRestart: true, blocksPromotion: true)]) }
+        if let promotionObstacle {
+            facts.readiness = Readiness(problems: [.init(message: promotionObstacle, blocksRestart: true, blocksPromotion: true)])
+        }
         return facts
     }
 
@@ -228,7 +247,7 @@ extension SimPostgres {
     private func serverFacts(_ server: SimServer) -> ServerFacts {
         let inRecovery = server.phase == .recovery
         var result = ServerFacts(
-            versionNumber: 170_000, systemIdentifier: files.systemIdentifier, isInRecovery: inRecovery,
+            versionNumber: files.major * 10_000, systemIdentifier: files.systemIdentifier, isInRecovery: inRecovery,
             timeline: TimelineID(inRecovery ? files.flushedTimeline : files.timeline))
         result.history = files.history.filter { $0.timeline < result.timeline }
         result.synchronousStandbyNames = server.settings?.synchronousStandbyNames ?? ""

@@ -14,6 +14,8 @@ package final class SimPostgres {
     var replacement: SimReplacement?
     /// What the readiness check reports.
     var promotionObstacle: String?
+    var difference: String?
+    private(set) lazy var upgrade = SimUpgradeFiles(self)
     /// Of the server that may commit now, as its clients see it.
     package var isWritable: Bool { server?.acceptsWrites == true }
     package var hasPostmaster: Bool { server?.postmasterIsAlive == true }
@@ -315,6 +317,7 @@ package final class SimPostgres {
             files.flushed = files.records.count
             server.replayed = files.end
             sim.tell("\(machine.name) promoted to timeline \(new) at \(LSN(files.end))")
+            guard !server.isRogue else { return becameWritable(server) }
             sim.archive?.promoted(machine, to: TimelineID(new))
             sim.checks.timelines.promoted(machine, to: new, token: server.token, sim)
             sim.checks.commits.excuseLossInModeOff(of: files, token: server.token, sim)

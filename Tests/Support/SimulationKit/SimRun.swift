@@ -48,8 +48,9 @@ package struct SimRun: Sendable {
             sim.consumer?.judge()
             if isWell, plan.losesMachine { SimMachineLoss.run(in: sim) }
             if isWell, plan.losesSource { SimSourceLoss.run(in: sim) }
+            if isWell, let ending = plan.ending { sim.run(ending: ending) }
         }
-        if failure != nil { for machine in sim.machines { sim.tell(machine.report) } }
+        if failure != nil || sim.checks.violation != nil { for machine in sim.machines { sim.tell(machine.report) } }
         if let violation = sim.checks.violation { failure = violation.description }
         return Outcome(
             failure: failure, hash: sim.eventHash, virtualTime: sim.now, story: sim.story.last(400),

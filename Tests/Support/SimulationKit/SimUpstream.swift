@@ -10,7 +10,8 @@ package final class SimUpstream {
     /// Rows that its own clients were promised.
     package private(set) var rows: [UInt64] = []
 
-    init(index: Int, _ sim: Simulation) {
+    /// - Parameter primary: It is this server's standby at first.
+    init(index: Int, following primary: SimMachine? = nil, _ sim: Simulation) {
         self.sim = sim
         machine = SimMachine(index, cluster: ClusterID(rawValue: 0), sim, name: StandbyUpstream.simulatedName)
         machine.isWanted = false
@@ -19,8 +20,17 @@ package final class SimUpstream {
         postgres.files.systemIdentifier = sim.random.number()
         postgres.files.records = [SimRecord(id: sim.nextRecordID(), timeline: 1, end: 0x0100_0000, row: nil)]
         postgres.files.flushed = 1
+        if let primary {
+            postgres.files = primary.postgres.files
+            postgres.files.cut(to: postgres.files.flushed)
+            let endpoint = sim.checks.newestState.endpoint(of: primary.name)
+            postgres.files.settings = ManagedSettings(upstream: endpoint, slot: nil, applicationName: "other", synchronousStandbyNames: "")
+            (postgres.files.hasStandbySignal, postgres.files.state) = (true, .shutDownInRecovery)
+        }
         start()
     }
+
+    func promote() { machine.postgres.signal(.promoteFileAndUSR1) }
 
     package func start() {
         _ = machine.postgres.spawn(token: nil)

@@ -21,6 +21,7 @@ package final class Simulation {
     package private(set) var restore: SimRestore?
     private(set) var consumer: SimConsumer?
     private(set) var archive: SimArchive?
+    private(set) var majorUpgrade: SimMajorUpgrade?
     package let checks: SimChecks
     /// The situations that this run has reached.
     private(set) var marks: Set<String> = []
@@ -33,7 +34,8 @@ package final class Simulation {
         story = SimStory(isTold: isTold)
         checks = SimChecks(ignoresWriters: plan.breaksClocks)
         random = SimRandom(seed: plan.seed)
-        network = SimNetwork(count: plan.nodes + (plan.followsAnother ? 1 : 0), random: SimRandom(seed: plan.seed ^ 0x6E65_7477))
+        let outsiders = plan.followsAnother || plan.ending == .demotion ? 1 : 0
+        network = SimNetwork(count: plan.nodes + outsiders, random: SimRandom(seed: plan.seed ^ 0x6E65_7477))
         network.weather = plan.weather
         let cluster = ClusterID(rawValue: random.wide())
         for index in 0..<plan.nodes { machines.append(SimMachine(index, cluster: cluster, self)) }
@@ -44,6 +46,27 @@ package final class Simulation {
         if plan.archives { archive = SimArchive(self) }
         for machine in machines { machine.boot() }
         operators?.begin()
+    }
+
+    // MARK: Endings
+
+    /// The archive of two major versions, or of two clusters, is not simulated.
+    func run(ending: SimPlan.Ending) {
+        switch ending {
+        case .majorUpgrade:
+            (archive, majorUpgrade) = (nil, SimMajorUpgrade(self))
+            majorUpgrade?.run()
+        case .demotion:
+            archive = nil
+            SimDemotion(self)?.run()
+        case .differingReplica: SimDifferingReplica.run(in: self)
+        }
+    }
+
+    func addStandbyCluster(following primary: SimMachine) -> SimUpstream {
+        let other = SimUpstream(index: plan.nodes, following: primary, self)
+        upstream = other
+        return other
     }
 
     // MARK: Logical slots
