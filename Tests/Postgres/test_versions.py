@@ -9,7 +9,7 @@ import pytest
 from Lab import SOURCE, Failure, expect
 from Lab.loopback import send, wait
 from Lab.marks import loopback, needs_postgres, numbers, short
-from Postgres import servers, standalone
+from Postgres import locales, servers, standalone
 
 pytestmark = pytest.mark.postgres
 VERSIONS = numbers("VERSIONS", range(14, 19))
@@ -18,11 +18,11 @@ VERSIONS = numbers("VERSIONS", range(14, 19))
 class Story:
     """Each step leaves a whole cluster to the next one."""
 
-    def __init__(self, lab, version):
+    def __init__(self, lab, version, settings=""):
         self.lab, self.version, self.directory = lab, version, lab.directory
         self.cluster = lab.cluster(version=version)
         self.run = self.cluster.run
-        self.rows = 0
+        self.rows, self.settings = 0, settings
 
     def write(self):
         """One acknowledged row, through the proxy of any node that lives."""
@@ -53,7 +53,7 @@ class Story:
     def adoption(self):
         """A server that runs already becomes the first node without a restart."""
         node = self.cluster.nodes[0]
-        node.initdb(settings=node.own_settings)
+        node.initdb(settings=node.own_settings + self.settings)
         self.run("pg_ctl", "-D", node.data, "-l", node.home / "server.log", "-w", "start")
         node.ask("CREATE TABLE story (row int PRIMARY KEY)")
         before = node.postmaster()
@@ -159,6 +159,16 @@ class Story:
 @pytest.mark.parametrize("version", [pytest.param(v, marks=needs_postgres(v) + ([short] if v in (15, 18) else [])) for v in VERSIONS])
 def test_lifecycle(lab, version):
     lab.run_steps(Story.STEPS, Story(lab, version))
+
+
+@loopback
+def test_lifecycle_with_translated_messages(lab):
+    """Debian's build has the translations."""
+    locales.install_russian(lab)
+    story = Story(lab, 15, settings=locales.TRANSLATED)
+    lab.run_steps(Story.STEPS[: Story.STEPS.index(Story.standby)], story)
+    logs = [log.read_text() for node in story.cluster.nodes for log in (node.data / "log").iterdir()]
+    expect(any("СООБЩЕНИЕ" in log for log in logs), "the servers' messages were not translated")
 
 
 @pytest.mark.swift
