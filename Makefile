@@ -27,7 +27,7 @@ BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev 
 TEST_PACKAGES = debhelper xz-utils postgresql postgresql-contrib pgbackrest spin gcc e2fsprogs jq curl procps iproute2 iputils-ping tcpdump \
 	util-linux openssl zsh fish groff-base prometheus chromium python3 python3-venv python3-pytest openssh-server openssh-client \
 	netcat-openbsd iptables lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg \
-	patroni python3-etcd etcd-server haproxy
+	locales patroni python3-etcd etcd-server haproxy
 LONG_TEST_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-java libhikaricp-java libslf4j-java xfsprogs debootstrap buildah
 
 # Debian's Python, which user postgres can read. K selects tests by name, as `pytest -k` does.
@@ -137,10 +137,11 @@ bench: setup program ## outages as a client sees them; Benchmarks/README.md has 
 	$(PROGRAM) sandbox measure --rounds $(ROUNDS)
 
 bench-report: ROUNDS = 3
-bench-report: setup program $(filter tests,$(SECTIONS:archive=tests)) ## beside the rivals; writes docs/performance.md
+bench-report: setup program $(PATRONI:%=.build/patroni-%) $(filter tests,$(SECTIONS:archive=tests)) ## beside the rivals; writes docs/performance.md
 	$(if $(filter consensus growth,$(SECTIONS)),$(RELEASE_BUILD) --product pgbastion-raftstep)
 	sh Benchmarks/report/install.sh
-	$(AS_ROOT) python3 Benchmarks/report $(if $(QUICK),--quick) --rounds $(ROUNDS) $(SECTIONS)
+	$(AS_ROOT) env LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) \
+		python3 Benchmarks/report $(if $(QUICK),--quick) --rounds $(ROUNDS) $(SECTIONS)
 
 bench-backup: setup program tests
 	bash Benchmarks/backup.sh $(PROGRAM)

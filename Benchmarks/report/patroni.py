@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import urllib.error
 import urllib.request
 
@@ -9,6 +10,9 @@ from etcd import Etcd
 from processes import Failure, below, free_ports, postgres_programs, run, start, wait
 from product import Product
 
+# A directory into which pip has installed another version than Debian's.
+OTHER = os.environ.get("LAB_PATRONI")
+COMMAND = ["/usr/bin/env", f"PYTHONPATH={OTHER}", "/usr/bin/python3", "-B", "-m", "patroni"] if OTHER else ["/usr/bin/patroni"]
 CONFIGURATION = """
 scope: bench
 name: node{number}
@@ -82,7 +86,7 @@ class Patroni(Product):
         self.wait_whole()
 
     def _start_agents(self, number):
-        agent = start(["/usr/bin/patroni", self.folder / f"patroni{number}.yml"], self.folder / f"patroni{number}.log")
+        agent = start([*COMMAND, self.folder / f"patroni{number}.yml"], self.folder / f"patroni{number}.log")
         proxy = start(["/usr/sbin/haproxy", "-db", "-f", self.folder / f"haproxy{number}.cfg"], self.folder / f"haproxy{number}.log")
         self.running[number] = [agent.pid, proxy.pid]
 
@@ -176,4 +180,4 @@ class SynchronousPatroni(Patroni):
 
 
 def version():
-    return run("/usr/bin/patroni", "--version").split()[1]
+    return run(*COMMAND, "--version").split()[1]
