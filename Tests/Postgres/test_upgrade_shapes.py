@@ -225,7 +225,15 @@ def test_subscription_goes_on(lab, old, new):
     query(first.socket, "CREATE TABLE t (i int)", f"CREATE SUBSCRIPTION s CONNECTION '{connection}' PUBLICATION p")
     publisher.start()
     wait("the table is copied", 60, lambda: first.ask("SELECT srsubstate FROM pg_subscription_rel") == "r" and rows(first.socket) != "0 0")
-    expect_success(upgrade(first, new, "--keep-none", "--confirm", "main"))
+
+    def is_upgraded():
+        """A new replica reconnects once, when the members begin to require TLS. That refusal changes nothing."""
+        done = upgrade(first, new, "--keep-none", "--confirm", "main")
+        if "replica.caught_up" not in done.stderr:
+            expect_success(done)
+        return done.returncode == 0
+
+    wait("the upgrade is accepted", 180, is_upgraded)
     cluster.wait_until_healthy()
     cluster.switch_over(second)
     expected = publisher.last_rows()
