@@ -79,8 +79,8 @@ struct PostgresVersion: Sendable, Hashable {
     var backupStatements: (start: String, stop: String) {
         let (start, stop) =
             major >= 15
-            ? ("pg_backup_start('pgbastion rehearsal', true)", "pg_backup_stop(false)")
-            : ("pg_start_backup('pgbastion rehearsal', true, false)", "pg_stop_backup(false, false)")
+            ? ("pg_backup_start('pgbastion_rehearsal', true)", "pg_backup_stop(false)")
+            : ("pg_start_backup('pgbastion_rehearsal', true, false)", "pg_stop_backup(false, false)")
         return ("SELECT pg_walfile_name(\(start) + 1)", "SELECT pg_walfile_name(lsn), labelfile FROM \(stop)")
     }
     /// Writes a WAL record that changes nothing. For a logical slot, `pg_upgrade` counts even an empty commit as pending.
