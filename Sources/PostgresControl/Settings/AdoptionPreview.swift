@@ -36,7 +36,8 @@ package struct AdoptionPreview: Sendable {
                 let after: String = files.value(of: name) ?? ""
                 return after == before ? nil : Self.line(name: name, from: before, to: after) + " (only its command line sets it)"
             }
-            let after: String = files.meaning(of: value, for: name) ?? value
+            // The question is asked on a command line, which every user can see.
+            let after: String = Self.mayHoldSecret(name: name) ? value : files.meaning(of: value, for: name) ?? value
             return after == before ? nil : Self.line(name: name, from: before, to: after)
         }
         return settings + accessRules(layout: layout)
@@ -79,11 +80,12 @@ package struct AdoptionPreview: Sendable {
         return rules.map { "pg_hba.conf gets a rule above yours: \($0)" + ($0.contains(" samehost ") ? " (also for each member)" : "") }
     }
 
-    /// A command may hold a secret.
+    private static func mayHoldSecret(name: String) -> Bool { PostgresParameterRules.isCommand(name: name) || name.contains(".") }
+
     private static func line(name: String, from before: String, to after: String) -> String {
         func shown(_ value: String) -> String {
             if value.isEmpty { return "empty" }
-            if PostgresParameterRules.isCommand(name: name) || name.contains(".") { return "(hidden)" }
+            if mayHoldSecret(name: name) { return "(hidden)" }
             return value + (value.hasPrefix("-") ? "" : units[name] ?? "")
         }
         return "\(name) changes from \(shown(before)) to \(shown(after))"
