@@ -227,7 +227,7 @@ def test_subscription_goes_on(lab, old, new):
     wait("the table is copied", 60, lambda: first.ask("SELECT srsubstate FROM pg_subscription_rel") == "r" and rows(first.socket) != "0 0")
 
     def is_upgraded():
-        """A new replica reconnects once, when the members begin to require TLS. That refusal changes nothing."""
+        """A new replica may reconnect once, probably when the members begin to require TLS. That refusal changes nothing."""
         done = upgrade(first, new, "--keep-none", "--confirm", "main")
         if "replica.caught_up" not in done.stderr:
             expect_success(done)

@@ -12,6 +12,7 @@ actor SQLSession {
     private let databaseChoice: DatabaseChoice
     private var connection: OpaquePointer?
     private var isInTemplate: Bool = false
+    private var staysOpen: Bool = false
     /// The `PREPARE` statements that the present connection has run.
     private var preparation: String?
 
@@ -33,13 +34,16 @@ actor SQLSession {
         if let connection { PQfinish(connection) }
     }
 
+    /// For statements that depend on each other. A connection to `template1` otherwise ends after each, because it blocks CREATE DATABASE.
+    func keepOpen() { staysOpen = true }
+
     /// Runs one batch of statements in one round trip; one table per statement.
     ///
     /// - Parameter preparation: The `PREPARE` statements that the batch depends on; they run once for each connection.
     func run(_ batch: String, preparation: String? = nil, within timeout: Duration) throws(SQLFailure) -> [SQLTable] {
         let deadline = Deadline.after(timeout)
         let wasOpen = connection != nil
-        defer { if isInTemplate { close() } }
+        defer { if isInTemplate, !staysOpen { close() } }
         do {
             return try attempt(batch, preparation: preparation, deadline: deadline)
         } catch {
@@ -62,7 +66,7 @@ actor SQLSession {
     func run(statement: String, value: String, by deadline: Deadline) throws(SQLFailure) -> SQLTable {
         guard !deadline.isOver else { throw SQLFailure(kind: .timedOut, message: "PostgreSQL did not answer in time") }
         let wasOpen: Bool = connection != nil
-        defer { if isInTemplate { close() } }
+        defer { if isInTemplate, !staysOpen { close() } }
         do throws(SQLFailure) {
             let open: OpaquePointer = try opened(deadline)
             let isSent: Bool = value.withCString { PQsendQueryParams(open, statement, 1, nil, [$0], nil, nil, 0) == 1 }

@@ -35,6 +35,7 @@ struct CatalogCopy: Sendable {
 
     func make(sessions: DatabaseSessions) async throws(BastionError) {
         let session: SQLSession = sessions.session(in: nil)
+        await session.keepOpen()
         let statements: (start: String, stop: String) = version.backupStatements
         _ = try await session.query(Self.keepWAL, purpose: "create a temporary replication slot")
         let first: String? = try await session.query(statements.start, purpose: "start a base backup", within: Self.checkpointTimeout).value
