@@ -31,6 +31,11 @@ package struct AccessRule: Sendable, Hashable, Codable, CustomStringConvertible 
 
     package var needsClientCertificate: Bool { method == "cert" || options.contains { $0.hasPrefix("clientcert=") } }
 
+    var usesGSS: Bool { method == "gss" || scope.kind == .hostgssenc }
+
+    /// Client certificates and GSSAPI work only from end to end.
+    var needsOwnConnection: Bool { needsClientCertificate || usesGSS }
+
     /// `ident` asks the machine that the connection comes from, which for a proxied client is a member.
     package var isPasswordless: Bool { strength == .trust || (method == "ident" && !needsClientCertificate) }
 

@@ -54,11 +54,12 @@ package struct IPNetwork: Sendable, Hashable, Codable, CustomStringConvertible {
 
     var isLoopback: Bool { IPNetwork.loopback.contains { $0.contains(network: self) } }
 
+    var maskBitCount: Int { mask.reduce(0) { $0 + $1.nonzeroBitCount } }
+
     /// The length of the mask; nil if its bits are not contiguous.
-    var prefix: Int? {
-        let length = mask.reduce(0) { $0 + $1.nonzeroBitCount }
-        return IPNetwork(address: address, prefix: length) == self ? length : nil
-    }
+    var prefix: Int? { IPNetwork(address: address, prefix: maskBitCount) == self ? maskBitCount : nil }
+
+    var firstHost: IPHost? { IPHost(bytes: address) }
 
     /// As `pg_hba.conf` takes it: CIDR notation where there is one, else the address and the mask.
     package var description: String {

@@ -54,20 +54,25 @@ package struct RoleCredentials: Sendable, Hashable, Codable {
     package var isExpired: Bool
     /// Directly or indirectly, itself included. Being a superuser does not count.
     package var memberOf: Set<String>
+    package var isSuperuser: Bool
 
-    package init(secret: Secret?, isExpired: Bool, memberOf: Set<String>) {
+    package var mayUseReservedSlots: Bool { isSuperuser || memberOf.contains("pg_use_reserved_connections") }
+
+    package init(secret: Secret?, isExpired: Bool, memberOf: Set<String>, isSuperuser: Bool = false) {
+        self.isSuperuser = isSuperuser
         self.secret = secret
         self.isExpired = isExpired
         self.memberOf = memberOf
     }
 
-    private enum CodingKeys: CodingKey { case secret, isExpired, memberOf }
+    private enum CodingKeys: CodingKey { case secret, isExpired, memberOf, isSuperuser }
 
     package init(from decoder: any Decoder) throws {
         let container: KeyedDecodingContainer<CodingKeys> = try decoder.container(keyedBy: CodingKeys.self)
         secret = try container.decodeIfPresent(String.self, forKey: .secret).map { Secret($0) }
         isExpired = try container.decode(Bool.self, forKey: .isExpired)
         memberOf = try container.decode(Set<String>.self, forKey: .memberOf)
+        isSuperuser = try container.decodeIfPresent(Bool.self, forKey: .isSuperuser) ?? false
     }
 
     /// Safety: reveals the secret. Only for other members and the proxy's process.
@@ -76,6 +81,7 @@ package struct RoleCredentials: Sendable, Hashable, Codable {
         try container.encodeIfPresent(secret?.revealed, forKey: .secret)
         try container.encode(isExpired, forKey: .isExpired)
         try container.encode(memberOf.sorted(), forKey: .memberOf)
+        try container.encode(isSuperuser, forKey: .isSuperuser)
     }
 }
 

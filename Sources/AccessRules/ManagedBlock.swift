@@ -2,7 +2,7 @@
 package enum ManagedBlock {
     package static let begin: String = "# pgbastion: begin (written by pgbastion, changes are overwritten)"
     package static let end: String = "# pgbastion: end"
-    /// The lines between this one and `end` come from `ProxyRules`.
+    /// The lines between this one and `end` come from `StandInRules` and `ProxyRules`.
     package static let proxyHeading: String = "# pgbastion: for the proxies, which apply the rules below to the client's own address"
     /// Followed by `AccessText.mark` of the cluster's rules that were last written below the block.
     package static let markPrefix: String = "# pgbastion: rules version "
@@ -33,7 +33,7 @@ package enum ManagedBlock {
     ///
     /// - Parameter proxies: The members' addresses; none if the cluster does not enforce its rules.
     package static func derivedLines(for rules: [AccessRule], replicationUser: String, rewindUser: String, proxies: [String]) -> [String] {
-        let proxied: [String] = ProxyRules.lines(for: rules, members: proxies)
+        let proxied: [String] = proxies.isEmpty ? [] : StandInRules(rules: rules).lines + ProxyRules.lines(for: rules, members: proxies)
         // Safety: the service roles are decided first, so they never get a proxy's `trust`.
         return ServiceRoleRules.lines(for: rules, replicationUser: replicationUser, rewindUser: rewindUser)
             + (proxied.isEmpty ? [] : [proxyHeading] + proxied)

@@ -3,6 +3,32 @@ import ClusterModel
 /// Whether a server offers TLS, and with whose certificate.
 package enum ServerTLS: String, Sendable, Hashable, Codable { case off, clusterCertificate, customCertificate }
 
+/// The values of a server's `ssl_min_protocol_version`, `ssl_max_protocol_version`, `ssl_ciphers` and `ssl_tls13_ciphers`. Empty: no limit.
+package struct TLSLimits: Sendable, Hashable, Codable {
+    package var minimumVersion: String
+    package var maximumVersion: String
+    package var ciphers: String
+    package var tls13Ciphers: String
+
+    package init(minimumVersion: String, maximumVersion: String, ciphers: String, tls13Ciphers: String) {
+        (self.minimumVersion, self.maximumVersion, self.ciphers, self.tls13Ciphers) = (
+            minimumVersion, maximumVersion, ciphers, tls13Ciphers
+        )
+    }
+}
+
+/// How other proxies reach a server from a stand-in address: through the proxy of its node (decision 0072).
+package struct TunnelEntrance: Sendable, Hashable, Codable {
+    package var port: Int
+    /// Safety: whoever has it can claim any client address. It is made anew by each daemon, and never stored.
+    package var key: [UInt8]
+
+    package init(port: Int, key: [UInt8]) {
+        self.port = port
+        self.key = key
+    }
+}
+
 /// The host rules in force on one server, with includes, `samehost` and `samenet` resolved by that server's node.
 package struct ServerAccess: Sendable, Hashable, Codable {
     package var tls: ServerTLS
@@ -10,6 +36,10 @@ package struct ServerAccess: Sendable, Hashable, Codable {
     package let rules: [AccessRule]
     /// A host rule uses `cert`, `clientcert`, `gss` or `hostgssenc`, which only work from end to end.
     package let needsPassThrough: Bool
+    /// nil until the server has run, and from older versions.
+    package var tlsLimits: TLSLimits?
+    /// Set if `needsPassThrough`.
+    package var tunnel: TunnelEntrance?
 
     package init(rules: [AccessRule], tls: ServerTLS) {
         self.tls = tls
@@ -20,7 +50,7 @@ package struct ServerAccess: Sendable, Hashable, Codable {
             }
             return rule
         }
-        needsPassThrough = self.rules.contains { $0.needsClientCertificate || $0.usesGSS }
+        needsPassThrough = self.rules.contains(where: \.needsOwnConnection)
     }
 
     /// A file without includes, on a machine that has only loopback addresses.
@@ -59,15 +89,36 @@ package struct ServerAccess: Sendable, Hashable, Codable {
         return (.refuse(message: attempt.refusal(isExplicit: false)), nil)
     }
 
+    /// Whether a rule that only works from end to end may decide a login from this address.
+    package func needsPassThrough(for client: IPHost) -> Bool {
+        guard needsPassThrough else { return false }
+        let own: [AccessRule] = rules.filter { $0.origin == .operator && $0.address.matches(client, name: nil) != false }
+        return own.indices.contains { position in
+            var scope: RuleScope = own[position].scope
+            if own[position].needsClientCertificate { scope.kind = .hostssl }
+            return own[position].needsOwnConnection
+                && !own[..<position].contains { $0.address.matches(client, name: nil) == true && $0.scope.contains(scope) }
+        }
+    }
+
     /// For an encrypted session that the proxy cannot read: true only if the server provably grants the proxy's address no more than
     /// `client` would get. The service roles' lines do not count, and GSSAPI encryption counts only if a rule uses GSSAPI.
-    package func admitsUninspected(client: IPHost, proxy: IPHost) -> Bool {
+    ///
+    /// - Parameter isExact: It must also provably grant no less.
+    package func admitsUninspected(client: IPHost, proxy: IPHost, isExact: Bool = false) -> Bool {
         let transports: [RuleScope.Transport] = rules.contains(where: \.usesGSS) ? [.tls, .gss] : [.tls]
         return transports.allSatisfy { transport in
             let direct: [Applicable] = applicable(to: client, over: transport).filter { $0.rule.origin == .operator }
             let proxied: [Applicable] = applicable(to: proxy, over: transport).filter { $0.rule.origin != .service }
-            return ServerAccess.isEntitled(to: proxied, by: direct)
+            return ServerAccess.isEntitled(to: proxied, by: direct) && (!isExact || ServerAccess.isEntitled(to: direct, by: proxied))
         }
+    }
+
+    /// The loopback address at which the server has the rules of `client`, and provably no wider ones.
+    package func standIn(for client: IPHost) -> IPHost? {
+        guard needsPassThrough, let standIn = StandInRules(rules: rules).standIn(for: client) else { return nil }
+        let isWritten: Bool = rules.contains { $0.origin == .proxy && $0.address == .network(IPNetwork(host: standIn)) }
+        return isWritten && admitsUninspected(client: client, proxy: standIn) ? standIn : nil
     }
 
     private struct Applicable {
@@ -104,8 +155,4 @@ package struct ServerAccess: Sendable, Hashable, Codable {
             return deciding.map { rule.demandsAsMuch(as: own[$0].rule) } ?? false
         }
     }
-}
-
-extension AccessRule {
-    fileprivate var usesGSS: Bool { method == "gss" || scope.kind == .hostgssenc }
 }

@@ -16,6 +16,22 @@ static inline int pgb_tls_set_minimum(SSL_CTX *context, int version) {
     return (int)SSL_CTX_set_min_proto_version(context, version);
 }
 
+static inline int pgb_tls_set_maximum(SSL_CTX *context, int version) {
+    return (int)SSL_CTX_set_max_proto_version(context, version);
+}
+
+// Whether `context` would have agreed to the version and the cipher of an established connection.
+static inline int pgb_tls_allows(SSL_CTX *context, const SSL *connection) {
+    long version = SSL_version(connection), maximum = SSL_CTX_get_max_proto_version(context);
+    if (version < SSL_CTX_get_min_proto_version(context) || (maximum != 0 && version > maximum)) return 0;
+    const SSL_CIPHER *chosen = SSL_get_current_cipher(connection);
+    STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(context);
+    for (int index = 0; chosen && index < sk_SSL_CIPHER_num(ciphers); index++) {
+        if (SSL_CIPHER_get_id(sk_SSL_CIPHER_value(ciphers, index)) == SSL_CIPHER_get_id(chosen)) return 1;
+    }
+    return 0;
+}
+
 // Idle connections keep no buffers; of the chain only what the file holds is sent.
 static inline void pgb_tls_keep_little(SSL_CTX *context) {
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);

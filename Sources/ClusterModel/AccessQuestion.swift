@@ -37,6 +37,8 @@ package struct RuleComparison: Sendable, Codable, Hashable {
     /// `postgresql.manage_hba`
     package var isManaged: Bool
     package var problem: String?
+    /// What the proxies would do differently from a direct connection under `wanted`.
+    package var proxyEffects: ProxyEffects?
 
     package init(present: RuleLines?, wanted: RuleLines?, isManaged: Bool, problem: String? = nil) {
         self.present = present
@@ -44,6 +46,16 @@ package struct RuleComparison: Sendable, Codable, Hashable {
         self.isManaged = isManaged
         self.problem = problem
     }
+}
+
+/// Where a set of rules acts differently through a proxy. Each entry names a rule.
+package struct ProxyEffects: Sendable, Codable, Hashable {
+    /// Its clients can log in only directly.
+    package var refusals: [String] = []
+    /// TLS passes through for its addresses.
+    package var passThrough: [String] = []
+
+    package init() {}
 }
 
 package struct LoginQuestion: Sendable, Codable, Hashable {
@@ -72,6 +84,8 @@ package struct LoginAnswer: Sendable, Codable, Hashable {
     package var rule: String?
     package var place: String?
     package var serverOffersTLS: Bool
+    /// How the proxy treats this client, where that is worth knowing.
+    package var proxyNotes: [String]?
 
     package init(method: String?, refusal: String?, rule: String?, place: String?, serverOffersTLS: Bool) {
         self.method = method

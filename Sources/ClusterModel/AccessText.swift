@@ -59,6 +59,7 @@ package struct AccessDiagnosis: Sendable, Codable, Hashable {
     /// The nodes whose rules differ from this one's.
     package var differingNodes: [NodeName] = []
     package var problem: String?
+    package var proxyEffects: ProxyEffects?
 
     package init(isEnforced: Bool) { self.isEnforced = isEnforced }
 }

@@ -9,6 +9,7 @@ package enum NodeRequest: Sendable, Codable, Hashable {
     case connections
     /// The same one by one.
     case clients
+    case sessionTally(SessionTally.Question)
     /// The node's Prometheus page.
     case metrics
     /// Reads the configuration file again.
@@ -46,6 +47,7 @@ package enum NodeRequest: Sendable, Codable, Hashable {
         case .view: "view"
         case .connections: "connections"
         case .clients: "clients"
+        case .sessionTally: "session_tally"
         case .metrics: "metrics"
         case .logs: "logs"
         case .memory: "memory"
@@ -70,6 +72,7 @@ package enum NodeReply: Sendable, Codable, Hashable {
     case view(ClusterView)
     case connections([ProxySessions])
     case clients([ProxiedClient])
+    case sessionTally(SessionTally)
     case text(String)
     case logs([LogRecord])
     case memory(ClusterMemory)

@@ -27,9 +27,16 @@ package enum ProxyEvent: Sendable, Hashable, Codable {
     /// `proxy_sessions_moved_total`.
     case moved
     case notMoved(reason: String)
+    /// A new session has found its server full (`proxy_sessions_queued_total`).
+    case queued(QueueOutcome, backend: NodeName)
     /// No session delays this stage of a switchover any more (PX14).
     case reached(SwitchoverStage)
     case certificateUnusable(reason: String)
+
+    /// The one reason of `notMoved` that is no surprise to the operator.
+    package static let movingIsOff: String = "moving was off when it began"
+
+    package enum QueueOutcome: String, Sendable, Hashable, Codable { case admitted, timeout, queueFull = "queue_full" }
 
     package enum RoutingFailure: String, Sendable, Hashable, Codable, CaseIterable {
         case noBackend = "no_backend"

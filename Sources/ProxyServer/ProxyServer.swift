@@ -19,11 +19,11 @@ final class ProxyServer: Sendable {
     init(
         settings: ProxySettings, deadline: @escaping @Sendable () -> Bool,
         suspensionTimeout: @escaping @Sendable () -> Duration = { .zero }, roles: @escaping RoleDirectory.Source,
-        observer: @escaping @Sendable (ProxyEvent) -> Void
+        slots: @escaping SlotQueue.Source = { $1(nil) }, observer: @escaping @Sendable (ProxyEvent) -> Void
     ) {
         board = RouteBoard(settings: settings)
         let surroundings = SessionSurroundings(
-            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), deadline: deadline,
+            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), slots: SlotQueue(source: slots), deadline: deadline,
             suspensionTimeout: suspensionTimeout, observer: observer)
         loops = (0..<settings.threads).map { _ in LoopSessions(surroundings: surroundings) }
     }
@@ -79,6 +79,9 @@ final class ProxyServer: Sendable {
             host.serverTimeouts.note(silentReplicas: table.silentReplicas ?? [], at: .now)
             host.tableChanged()
         }
+        if let target = table.switchover?.target, let options = board.policy.settings.queue {
+            loops[0].surroundings.slots.prepare(server: target.node, options: options)
+        }
         if let timeouts = table.clientTimeouts { for listener in listeners { SocketOptions.setClientTimeouts(timeouts, on: listener) } }
         // PX3: sessions of a drained server end when they are idle, at the latest after this time.
         let first: LoopSessions = loops[0]
@@ -119,6 +122,19 @@ final class ProxyServer: Sendable {
         let counts: ProxyStatistics = board.statistics
         let clients: [ProxiedClient] = includesClients ? ask { $0.clients() }.flatMap { $0 } : []
         return ProxyActivity(active: counts.active, sessions: board.sessions, clients: clients, epoch: counts.epoch)
+    }
+
+    /// - Parameter then: Called on another thread, after 2 s at most.
+    func tally(_ question: SessionTally.Question, then: @escaping @Sendable (SessionTally) -> Void) {
+        DetachedThread.start { [self] in
+            let parts: [SessionTally] = gather { host, done in
+                switch question {
+                case .result(let id): host.census.tally(of: id, then: done)
+                case .forecast(let target): host.census.forecast(target: target, then: done)
+                }
+            }
+            then(parts.reduce(into: SessionTally()) { $0.add($1) })
+        }
     }
 
     var statistics: ProxyStatistics { board.statistics }

@@ -47,6 +47,12 @@ package struct ProxySettings: Sendable, Codable, Hashable {
     package var loadBalancers: [IPNetwork] = []
     /// PX15.
     package var movesSessions: Bool = false
+    /// Those below are optional for the daemon of an earlier version (decision 0051).
+    package var moveOptions: MoveOptions?
+    /// PX17; nil: sessions do not wait for a connection slot.
+    package var queue: QueueOptions?
+    /// What the servers take for the address of a client on loopback.
+    package var nodeAddress: IPHost?
 
     package init(bindHosts: [String], primaryPort: Int, replicaPort: Int) {
         self.bindHosts = bindHosts
@@ -54,5 +60,30 @@ package struct ProxySettings: Sendable, Codable, Hashable {
         self.replicaPort = replicaPort
     }
 
+    /// Whether any session can move.
+    package var movesSomeSessions: Bool { movesSessions || moveOptions.map { !$0.roles.isEmpty || !$0.databases.isEmpty } == true }
+
+    func moves(user: String, database: String) -> Bool {
+        movesSessions || moveOptions.map { $0.roles.contains(user) || $0.databases.contains(database) } == true
+    }
+
     func port(_ type: PortType) -> Int { type == .primary ? primaryPort : replicaPort }
+}
+
+package struct MoveOptions: Sendable, Codable, Hashable {
+    package var roles: [String] = []
+    package var databases: [String] = []
+    package var customSettings: [String] = []
+    package var ignoresUnloggedTables: Bool = false
+
+    package init() {}
+}
+
+package struct QueueOptions: Sendable, Codable, Hashable {
+    package var timeout: Duration
+    package var size: Int
+    /// Connection slots that stay free.
+    package var reserve: Int
+
+    package init(timeout: Duration, size: Int, reserve: Int) { (self.timeout, self.size, self.reserve) = (timeout, size, reserve) }
 }

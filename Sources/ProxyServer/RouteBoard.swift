@@ -48,6 +48,8 @@ final class RouteBoard: Sendable {
         var reached: (stage: SwitchoverStage, loops: Set<ObjectIdentifier>)?
         /// Cancel keys of moved sessions: what the client has, and what its present server has.
         var movedKeys: [[UInt8]: [UInt8]] = [:]
+        /// By the client's cancel key: the loops of the sessions whose statements the proxy may be holding back.
+        var owners: [[UInt8]: LoopSessions] = [:]
         /// A primary served, and the next one does not yet.
         var awaitsSuccessor = false
         /// Clients with sessions on replicas, by address.
@@ -77,7 +79,11 @@ final class RouteBoard: Sendable {
 
     var statistics: ProxyStatistics { state.withLock { $0.statistics } }
     var enforcesAccess: Bool { state.withLock { $0.table.enforcesAccess } }
-    var encryption: ClientEncryption { state.withLock { $0.policy.encryption(under: $0.table) } }
+
+    func encryption(for client: IPHost) -> ClientEncryption {
+        let (policy, table): (SessionPolicy, RoutingTable) = state.withLock { ($0.policy, $0.table) }
+        return policy.encryption(for: client, under: table)
+    }
 
     var policy: SessionPolicy {
         get { state.withLock { $0.policy } }
@@ -150,10 +156,12 @@ final class RouteBoard: Sendable {
     func verdict(_ target: Target) -> Verdict {
         state.withLock { state in
             let (table, node, local) = (state.table, target.backend.node, state.policy.settings.localNode)
+            let isAffected: Bool = target.asPrimary || table.switchover?.target.node == node
             return Verdict(
                 fate: state.fate(target), isDrained: table.drained[node] != nil,
                 isOwnPrimary: node == local && (target.asPrimary || table.primary?.node == local), primary: table.primary,
-                switchover: target.asPrimary ? table.switchover : nil, revision: revision)
+                switchover: target.asPrimary ? table.switchover : nil,
+                holdingSwitchover: isAffected && state.isHolding ? table.switchover?.id : nil, revision: revision)
         }
     }
 
@@ -163,6 +171,8 @@ final class RouteBoard: Sendable {
         var isOwnPrimary: Bool
         var primary: Backend?
         var switchover: RoutingTable.Switchover?
+        /// The one that is about to stop or to promote the session's server.
+        var holdingSwitchover: String?
         var revision: Int
     }
 
@@ -213,6 +223,9 @@ final class RouteBoard: Sendable {
 
     func currentCancelKey(for key: [UInt8]) -> [UInt8] { state.withLock { $0.movedKeys[key] } ?? key }
     func setCurrentCancelKey(_ current: [UInt8]?, for key: [UInt8]) { state.withLock { $0.movedKeys[key] = current } }
+
+    func owner(ofCancelKey key: [UInt8]) -> LoopSessions? { state.withLock { $0.owners[key] } }
+    func setOwner(_ owner: LoopSessions?, ofCancelKey key: [UInt8]) { state.withLock { $0.owners[key] = owner } }
 
     /// Servers that may own a session of this port, made here or at another node's proxy: at most 16, in order of name (PX5).
     func serversToCancel(_ port: PortType) -> [Backend] {
@@ -346,7 +359,7 @@ extension ProxyStatistics {
         case .held: held += 1
         case .holdEnded: held -= 1
         case .joined, .parted: break  // counted by server, in `RouteBoard`
-        case .refused, .moved, .notMoved, .reached, .certificateUnusable: break
+        case .refused, .moved, .notMoved, .queued, .reached, .certificateUnusable: break
         }
     }
 }

@@ -99,8 +99,11 @@ package enum MetricCatalogue {
             "proxy_sessions_cut_total", .counter, "Sessions ended by the proxy.", labels: ["reason"],
             known: MetricDefinition.each(["epoch", "fence", "deadline", "drain", "stop", "server_lost"])),
         .init(
-            "proxy_sessions_moved_total", .counter, "Sessions that a switchover moved, or could not move.", labels: ["result"],
+            "proxy_sessions_moved_total", .counter, "Sessions that a switchover moved or ended.", labels: ["result"],
             known: MetricDefinition.each(["moved", "ended"])),
+        .init(
+            "proxy_sessions_queued_total", .counter, "New sessions that found their server full.", labels: ["result"],
+            known: MetricDefinition.each(["admitted", "timeout", "queue_full"])),
         .init(
             "proxy_hold_seconds", .histogram([0.05, 0.1, 0.25, 0.5, 1, 2, 3, 4, 5]),
             "Time new sessions waited for the end of a switchover."),

@@ -45,6 +45,33 @@ import Testing
         #expect(access.verdict(for: bob) == .refuse(message: message))
     }
 
+    @Test func `PX11 a certificate rule makes only its own addresses pass through, and each gets exactly its own rules`() throws {
+        var access: ServerAccess = try server(
+            """
+            host shop shop 10.0.9.0/24 scram-sha-256
+            host all all 192.168.7.0/24 md5
+            host all admin 192.168.1.7/32 reject
+            hostssl all admin 192.168.0.0/16 cert
+
+            """)
+        access.tunnel = TunnelEntrance(port: 5432, key: [])
+        let proxy: ProxyAccess = ProxyAccess(server: access, proxyAddress: IPHost(Self.member))
+        for (address, passesThrough) in [("10.0.9.50", false), ("192.168.7.1", false), ("192.168.1.7", true), ("192.168.1.8", true)] {
+            #expect(proxy.passesThrough(client: try #require(IPHost(address)), mode: .auto) == passesThrough)
+            for user in ["shop", "admin"] {
+                let login: LoginAttempt = try attempt(user, from: address)
+                var admitting: AccessRule?
+                if case .admitted(let rule, _) = proxy.decide(login, mode: .auto) { admitting = rule }
+                #expect(admitting == rule(of: access.verdict(for: login)), "\(user) from \(address)")
+                guard passesThrough, case .tunnel(_, let standIn) = proxy.uninspectedPath(of: login.address) else { continue }
+                let atServer: AccessRule? = rule(of: access.serverVerdict(for: try attempt(user, from: standIn.description)))
+                #expect(atServer?.method == admitting?.method)
+            }
+        }
+        #expect(RuleSurvey(access: proxy, mode: .auto).effects.refusals.isEmpty)
+        #expect(RuleSurvey(access: proxy, mode: .terminate).effects.refusals.count == 1)
+    }
+
     @Test func `a long name is cut as PostgreSQL cuts it, and an expression that cannot be evaluated refuses`() throws {
         let name: String = String(repeating: "a", count: 63)
         let access: ServerAccess = try server("host all \(name) all reject\nhost odd \"/(a)\\1\" all reject\nhost all all all trust\n")

@@ -1,6 +1,7 @@
 """The cluster under test: three new nodes on loopback that move sessions, with an application's role and database."""
 
 import json
+import re
 
 from Lab import commands, expect
 from Lab.loopback import Cluster, query, wait
@@ -10,24 +11,25 @@ USER, PASSWORD, DATABASE = "app", "app-password", "shop"
 LOAD_BALANCERS = "127.99.0.0/16"
 PROXY_SETTINGS = f"move_sessions: true, load_balancers: [{LOAD_BALANCERS}], "
 DEFAULT_RULES = ["host all all all scram-sha-256"]
-MAX_CONNECTIONS = 200
 
 
 def run(*command, environment=None):
     return commands.run(*command, timeout=60, environment=environment).strip()
 
 
-def self_signed_certificate(directory):
+def self_signed_certificate(directory, name="127.0.0.1"):
     """Creates a certificate for 127.0.0.1 that the cluster's CA has not signed. Returns its path and that of its key."""
     directory.mkdir(exist_ok=True)
     certificate, key = directory / "server.crt", directory / "server.key"
-    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj", "/CN=127.0.0.1",
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj", f"/CN={name}",
         "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost", "-out", certificate, "-keyout", key)
     key.chmod(0o600)
     return certificate, key
 
 
 class Deployment(Cluster):
+    max_connections = 200
+
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.authority = self.nodes[0].state / "certificates/authority.crt"
@@ -39,9 +41,9 @@ class Deployment(Cluster):
         first.start()
         wait("the first node serves", 90, lambda: self.is_whole(1))
         # Before the others join, so that only one server has to restart.
-        first.pgbastion("pgconfig", "set", f"max_connections={MAX_CONNECTIONS}", "--yes")
+        first.pgbastion("pgconfig", "set", f"max_connections={self.max_connections}", "--yes")
         first.pgbastion("node", "restart", first.name, "--postgres", "--yes")
-        wait("max_connections is raised", 60, lambda: self.is_whole(1) and first.ask("SHOW max_connections") == str(MAX_CONNECTIONS))
+        wait("max_connections is raised", 60, lambda: self.is_whole(1) and first.ask("SHOW max_connections") == str(self.max_connections))
         self.sql(f"CREATE ROLE {USER} LOGIN PASSWORD '{PASSWORD}'", f"CREATE DATABASE {DATABASE} OWNER {USER}", database="postgres")
         self.join_others()
         self.wait_until_healthy()
@@ -65,6 +67,23 @@ class Deployment(Cluster):
     def clients(self):
         return json.loads(self.nodes[0].pgbastion("connections", "--clients", "-o", "json").stdout)["data"]["clients"]
 
+    def switchover_sessions(self, *options):
+        """Runs a switchover to the next node, and returns its account of the sessions."""
+        old = self.primary()
+        words = ("switchover", "--to", self.nodes[old.number % len(self.nodes)].name, "--yes", "-o", "json", *options)
+
+        def attempt():
+            done = old.pgbastion(*words, check=False)
+            expect(not done.returncode or "replica.caught_up" in done.stdout + done.stderr, f"switchover: {done.stdout} {done.stderr}")
+            return not done.returncode and json.loads(done.stdout)["data"]["sessions"]
+
+        return wait("the switchover is accepted", 60, attempt)
+
+    def metric(self, name, result):
+        """Summed over all nodes."""
+        pages = "".join(node.pgbastion("metrics").stdout for node in self.nodes)
+        return sum(float(value) for value in re.findall(rf'(?m)^pgbastion_{name}{{.*result="{result}".*}} (\S+)', pages))
+
     def set_rules(self, rules):
         """Sets the cluster's pg_hba.conf, and returns when both ports of every proxy apply it."""
         # A rule for an address of its own tells this rule set from the previous one.
@@ -82,5 +101,6 @@ class Deployment(Cluster):
     def apply_rules(self, rules):
         first, file = self.nodes[0], self.directory / "rules.conf"
         file.write_text("\n".join(["local all all peer", *rules, ""]))
-        first.pgbastion("hba", "set", "--file", str(file), "--yes")
+        done = first.pgbastion("hba", "set", "--file", str(file), "--yes")
         wait("`hba diff` reports no difference", 20, lambda: first.pgbastion("hba", "diff", check=False).returncode == 0)
+        return done.stdout + done.stderr

@@ -52,13 +52,13 @@ def salted_password(password, salt, iterations):
 class Connection(Session):
     """A session on a loopback port.
 
-    authority: a CA file; if given, the session uses TLS and verifies the certificate, like sslmode=verify-full
+    authority: a CA file, or an SSLContext; if given, the session uses TLS and verifies the certificate, like sslmode=verify-full
     header: bytes to send before anything else
     parameters: further parameters of the startup message
     """
 
     def __init__(self, port, user, database, password=None, authority=None, source="127.0.0.1", header=b"", parameters=None):
-        self.port, self.buffer, self.cancel_key = port, b"", None
+        self.port, self.buffer, self.cancel_key, self.reported = port, b"", None, {}
         self.deadline = time.monotonic() + TIMEOUT_SECONDS
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT_SECONDS, source_address=(source, 0))
         try:
@@ -89,6 +89,27 @@ class Connection(Session):
         bind = message(b"B", string("") + string(name) + struct.pack("!hh", 0, len(arguments)) + values + struct.pack("!h", 0))
         return self._exchange(bind + message(b"E", string("") + struct.pack("!i", 0)))[0][0]
 
+    def converse(self, messages, until=b"Z"):
+        """Sends raw messages. Returns the answers, with errors as SQLSTATE; ParameterStatus only changes `reported`."""
+        self._raise_if_closed()
+        self.deadline = time.monotonic() + TIMEOUT_SECONDS
+        self.socket.sendall(messages)
+        answers = []
+        while not answers or answers[-1][0] != until:
+            kind, body = self._message()
+            if kind == b"E" and (fields := self._fields(body))["V"] != "ERROR":
+                raise ConnectionError(f"{fields['C']}: {fields['M']}")
+            if kind not in (b"S", b"N"):
+                answers.append((kind, fields["C"] if kind == b"E" else body))
+        return answers
+
+    def _message(self):
+        kind, body = super()._message()
+        if kind == b"S":
+            name, value, _ = body.split(b"\0")
+            self.reported[name] = value
+        return kind, body
+
     def cancel(self):
         """Sends a cancel request with the key that this session got at login."""
         with socket.create_connection(("127.0.0.1", self.port), timeout=TIMEOUT_SECONDS) as request:
@@ -112,7 +133,8 @@ class Connection(Session):
         self.socket.sendall(message(b"", struct.pack("!i", SSL_REQUEST)))
         if (answer := self.socket.recv(1)) != b"S":
             raise ConnectionError(f"the request for TLS was answered with {answer!r}")
-        self.socket = tls_context(authority).wrap_socket(self.socket, server_hostname="127.0.0.1")
+        context = authority if isinstance(authority, ssl.SSLContext) else tls_context(authority)
+        self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
 
     def _log_in(self, user, password):
         request, data = self._authentication_request()

@@ -6,12 +6,14 @@ import signal
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from deployment import PASSWORD, USER
 from Lab import Failure, expect
 from Lab.loopback import send, wait
 from Lab.wire import SQLError
+from protocol import message, string
 
-MOVES, ENDS, EITHER = "moves", "ends", "moves or ends"
+MOVES, ENDS = "moves", "ends"
 BIGINT_OID = 20
 SCHEMA = [
     f"CREATE ROLE administrator LOGIN SUPERUSER PASSWORD '{PASSWORD}'",
@@ -67,16 +69,17 @@ CASES = [
     Case("SET LOCAL app.tenant", MOVES, ["BEGIN", "SET LOCAL app.tenant = '7'", "COMMIT"],
          "SELECT coalesce(current_setting('app.tenant', true), '')", ""),
     # PostgreSQL keeps the whole query string as the statement's text: replaying it would insert the row again.
-    Case("PREPARE among other statements", EITHER,
+    Case("PREPARE among other statements", ENDS,
          ["INSERT INTO notes VALUES ('once'); PREPARE counted AS SELECT count(*) FROM notes WHERE note = 'once'"], "EXECUTE counted"),
     Case("LISTEN", ENDS, ["LISTEN orders"]),
     Case("an advisory lock", ENDS, ["SELECT pg_advisory_lock(7)"]),
     Case("a temporary table", ENDS, ["CREATE TEMPORARY TABLE basket (item int)"]),
     Case("a held cursor", ENDS, ["DECLARE items CURSOR WITH HOLD FOR SELECT 1"]),
-    Case("SET app.tenant", ENDS, ["SET app.tenant = '7'"]),
-    Case("app.tenant by set_config", ENDS, ["SELECT set_config('app.tenant', '7', false)"]),
-    Case("app.tenant by a bound parameter", ENDS, [bind_tenant]),
-    Case("app.tenant in a PL/pgSQL function", ENDS, ["SELECT choose_tenant('7')"]),
+    Case("SET app.tenant", MOVES, ["SET app.tenant = '7'"], "SHOW app.tenant", "7"),
+    Case("app.tenant by set_config", MOVES, ["SELECT set_config('app.tenant', '7', false)"], "SHOW app.tenant", "7"),
+    Case("app.tenant by a bound parameter", MOVES, [bind_tenant], "SHOW app.tenant", "7"),
+    Case("app.tenant in a PL/pgSQL function", MOVES, ["SELECT choose_tenant('7')"], "SHOW app.tenant", "7"),
+    Case("a computed name", ENDS, ["SELECT set_config('app.' || 'tenant', '7', false)"]),
 ]
 
 
@@ -91,6 +94,7 @@ def session_state(deployment, _options):
             for step in case.setup:
                 perform(connection, step)
         problems = []
+        expect_forecast(deployment)
         # The second switchover moves sessions whose state the proxy itself has restored.
         for switch_over in (switch_over_with_short_transaction, switch_over_with_long_transaction):
             problems += switch_over(deployment, connect)
@@ -102,6 +106,56 @@ def session_state(deployment, _options):
     notes = sorted(note for (note,) in deployment.sql("SELECT note FROM notes"))
     expect(notes == ["once", "short"], f"expected one row of the query string and one of the short transaction, found {notes}")
     return f"{len(sessions)} kinds of sessions moved twice, {len(CASES) - len(sessions)} ended with 57P01"
+
+
+def expect_forecast(deployment):
+    account = deployment.switchover_sessions("--dry-run")
+    ending = sum(case.fate == ENDS for case in CASES)
+    expect((account["moved"], account["ended"], account["undecided"]) == (len(CASES) - ending, ending, 0), f"the dry run says {account}")
+    expect({"reason": "it listens on a channel", "sessions": 1} in account["reasons"], f"the dry run says {account}")
+
+
+def chosen_sessions(deployment, _options):
+    """Only the listed role moves, with the listed setting. The result, the metrics and the log account for all sessions."""
+    deployment.sql(
+        f"CREATE ROLE stays LOGIN PASSWORD '{PASSWORD}'", "CREATE UNLOGGED TABLE cache AS SELECT 1",
+        "CREATE FUNCTION run(statement text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE statement; END $$")
+    settings = f"move_roles: [{USER}], custom_settings: [unseen.name], move_despite_unlogged: true"
+    before = [deployment.metric("proxy_sessions_moved_total", result) for result in ("moved", "ended")]
+    deployment.edit("move_sessions: true", settings)
+    node = deployment.nodes[2]
+    try:
+        with contextlib.ExitStack() as stack:
+            users = (USER, "stays", USER)
+            listed, other, slow = (stack.enter_context(contextlib.closing(deployment.connect(node, user))) for user in users)
+            listed.value("SELECT run('SET unseen.name = 7')")
+            backend = int(slow.value("SELECT pg_backend_pid()"))
+            account = switch_over_beside_stopped(deployment, backend)
+            expect(listed.value("SHOW unseen.name") == "7", "the listed setting has not moved")
+            for connection, reason in ((other, "57P01"), (slow, "its state was not read in time")):
+                with pytest.raises(ConnectionError, match=reason):
+                    connection.value("SELECT 1")
+    finally:
+        deployment.edit(settings, "move_sessions: true")
+    reasons = {entry["reason"]: entry["sessions"] for entry in account["reasons"]}
+    expect(account["moved"] == 1 and reasons == {"moving was off when it began": 1, "its state was not read in time": 1}, f"{account}")
+    after = [deployment.metric("proxy_sessions_moved_total", result) for result in ("moved", "ended")]
+    expect(after == [before[0] + 1, before[1] + 2], f"the metric went from {before} to {after}")
+    expect("its state was not read in time" in node.log.read_text(), "the log lacks the slow session")
+    deployment.sql("DROP TABLE cache")
+
+
+def switch_over_beside_stopped(deployment, backend):
+    """The backend answers nothing until its server shuts down."""
+    pid_file = deployment.primary().data / "postmaster.pid"
+    send(backend, signal.SIGSTOP)
+    with ThreadPoolExecutor() as pool:
+        switchover = pool.submit(deployment.switchover_sessions)
+        try:
+            wait("the primary shuts down", 60, lambda: "stopping" in pid_file.read_text())
+        finally:
+            send(backend, signal.SIGCONT)
+        return switchover.result()
 
 
 def undone_switchover(deployment, _options):
@@ -157,13 +211,16 @@ def is_shutdown(error):
 
 
 def switch_over_with_short_transaction(deployment, connect):
-    """A transaction that is open when the proxies begin to hold statements still commits, and its session then moves."""
-    connection, observer = connect(1), connect(2)
+    """A transaction that is open when the proxies begin to hold statements still commits, and its session then moves. A statement that is
+    canceled while it is held is canceled on the new primary."""
+    connection, observer, canceled = connect(1), connect(2), connect(2)
     connection.value("BEGIN; INSERT INTO notes VALUES ('short')")
     problems = []
     with ThreadPoolExecutor() as pool:
         switchover = pool.submit(deployment.switch_over)
         wait("the switchover holds statements", 60, lambda: switchover.done() or is_held(observer))
+        canceled.socket.sendall(message(b"Q", string("SELECT pg_sleep(600)")))
+        cancel = pool.submit(canceled.cancel)
         try:
             connection.value("COMMIT")
             port = switchover.result().port
@@ -171,6 +228,9 @@ def switch_over_with_short_transaction(deployment, connect):
         except (OSError, SQLError) as error:
             problems.append(f"a transaction within the drain timeout: {error}")
         switchover.result()
+        cancel.result()
+    if (b"E", "57014") not in (answers := canceled.converse(b"")):
+        problems.append(f"a held statement was not canceled: {answers}")
     return problems
 
 

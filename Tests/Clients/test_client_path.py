@@ -3,20 +3,24 @@
 import random
 from types import SimpleNamespace
 
+import full_server
 import pytest
 from access_rules import client_identity, differential
 from certificates import certificates
 from client_load import Drivers, node_modules
 from deployment import Deployment
 from driver_runs import connection_strings, daemon_restarts, switchovers
+from end_to_end_tls import client_certificates, tls_limits
 from Lab.marks import loopback, needs, needs_postgres, numbers, short
 from pgbouncer import documented_configuration
 from Postgres import servers
 from proxy_process import proxy_process
-from session_state import session_state, undone_switchover
+from random_sessions import random_sessions
+from session_state import chosen_sessions, session_state, undone_switchover
 
 pytestmark = [loopback, pytest.mark.clients, *needs_postgres(18)]
-SHORT_PARTS = [connection_strings, differential, client_identity, certificates, session_state, switchovers, daemon_restarts]
+ACCESS_PARTS = [connection_strings, differential, client_identity, certificates, client_certificates, tls_limits]
+MOVE_PARTS = [session_state, chosen_sessions, random_sessions, switchovers, daemon_restarts]
 
 
 def run_parts(lab, parts, is_short, seed):
@@ -26,7 +30,9 @@ def run_parts(lab, parts, is_short, seed):
         drivers.install()
     # Only libpq 17 and later can begin with a TLS handshake.
     newest_psql = servers.programs(18) / "psql"
-    options = SimpleNamespace(short=is_short, seed=seed, switchovers=2 if is_short else 50, drivers=drivers, newest_psql=newest_psql)
+    options = SimpleNamespace(
+        short=is_short, seed=seed, switchovers=2 if is_short else 50, sessions=180 if is_short else 10_000, drivers=drivers,
+        newest_psql=newest_psql)
     print(f"seed {seed}")
     deployment.start()
     for part in parts:
@@ -35,14 +41,31 @@ def run_parts(lab, parts, is_short, seed):
 
 
 @short
-def test_in_short(lab):
+@pytest.mark.parametrize("parts", [ACCESS_PARTS, MOVE_PARTS], ids=["access", "moves"])
+def test_in_short(lab, parts):
     """Fewer rounds and clients; no Java, Node.js or PgBouncer."""
-    run_parts(lab, SHORT_PARTS, is_short=True, seed=1)
+    run_parts(lab, parts, is_short=True, seed=1)
+
+
+@short
+def test_full_server(lab):
+    deployment = lab.cluster(name="full", kind=Deployment)
+    deployment.max_connections = 30
+    deployment.edit("proxy: {", "proxy: {queue_timeout: 1s, queue_size: 2, ", reload=False)
+    deployment.start()
+    lab.run_steps([full_server.queue, full_server.operations], deployment)
+
+
+@pytest.mark.parametrize("version", [pytest.param(version, marks=needs_postgres(version)) for version in (14, 18)])
+def test_random_sessions_on_other_versions(lab, version):
+    deployment = lab.cluster(name="clients", version=version, kind=Deployment)
+    deployment.start()
+    lab.run_steps([random_sessions], deployment, SimpleNamespace(seed=version, sessions=450))
 
 
 @needs(node_modules)
 @pytest.mark.alone
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("part", [*SHORT_PARTS, undone_switchover, proxy_process, documented_configuration])
+@pytest.mark.parametrize("part", [*ACCESS_PARTS, *MOVE_PARTS, undone_switchover, proxy_process, documented_configuration])
 def test_part(lab, part):
     run_parts(lab, [part], is_short=False, seed=numbers("SEED", [random.randrange(1 << 31)])[0])

@@ -136,6 +136,7 @@ extension BrokenFact {
             $0.access?.passwordlessRules = ["pg_hba.conf:9: host all all 10.0.1.0/24 trust"]
         },
         .facts("security.hba_loaded") { $0.access?.problem = "invalid authentication method \"md6\"" },
+        .facts("security.hba_proxy") { $0.access?.proxyEffects?.refusals = ["host all all 10.0.9.0/24 ident: cannot use it"] },
         .facts("security.hba_match") { $0.access?.differingNodes = [DiagnosisFixture.node2] },
         .facts("postgres.roles") { $0.postgres?.missingRoles = ["replicator"] },
         .facts("postgres.system_identifier") { $0.postgres?.facts?.control?.systemIdentifier = 1 },

@@ -49,30 +49,22 @@ import Testing
         #expect(ScramServer(initialResponse: Pencil.initialResponse("SCRAM-SHA-256", "y,,n=,r=abc"), binding: [1]) == nil)
     }
 
-    @Test(
-        arguments: [
-            ("SET app.tenant = 1", ["app.tenant"]), ("set session /* x */ \"App\" . tenant to 1", ["app.tenant"]),
-            ("SET session.id = 1", ["session.id"]), ("SET LOCAL a.b = 1", ["a.b"]), ("UPDATE t SET n = 1.5 OFFSET 2.5", []),
-            ("SELECT pg_catalog.set_config('a.b'::text, $1, false)", ["a.b"]), ("SELECT set_config('jit', $1, false)", []),
-            ("DO 'BEGIN PERFORM set_config(''a.b'', ''1'', false); END'", ["a.b"]), ("SELECT set_config($1, f($2, 1), true)", []),
-            ("SELECT set_config($1, $2, $3)", nil), ("SELECT set_config('app.' || k, v, false)", nil), ("SELECT setseed(0.5)", nil),
-            ("EXECUTE format('SET app.%I = 1', k)", nil), ("EXECUTE 'SET ' || k", nil), ("LOAD 'auto_explain'", nil),
-            ("EXECUTE format($$ SET app.%s = %L$$, k, v)", nil), ("EXECUTE format('UPDATE t SET %I = 1', k)", []),
-        ] as [(String, Set<String>?)])
-    func `PX15 custom settings are found, and a computed name prevents the move`(sql: String, names: Set<String>?) {
-        var scanner = SettingScanner()
-        scanner.scan(Array(sql.utf8))
-        #expect((scanner.obstacle == nil ? scanner.names : nil) == names)
+    @Test func `PX15 a startup packet names its custom settings, and takes further defaults at its end`() throws {
+        let message = try startup("user\0alice\0app.a\01\0options\0-c app.b=2.5 -cwork_mem=1.5MB --app.c-d=3\0")
+        #expect(message.customSettings.map { String(decoding: $0, as: UTF8.self) } == ["app.a", "app.b", "app.c_d"])
+        #expect(
+            try startup("user\0alice\0").packet(adding: [Array("jit".utf8): Array("on".utf8)]) == startup("user\0alice\0jit\0on\0").packet)
     }
 
-    @Test func `PX15 a setting is found wherever a long statement is cut`() {
-        for padding in stride(from: 65_500, to: 65_560, by: 3) {
-            let (watcher, bytes) = (StatementWatcher(), Wire.query(String(repeating: " ", count: padding) + "SET app.tenant = 1"))
-            var state = RelayState()
-            for part in [bytes[..<min(65_545, bytes.count)], bytes.dropFirst(65_545)] {
-                part.withUnsafeBytes { state.noteClientBytes($0, statements: watcher) }
-            }
-            #expect(watcher.scanner.names.contains("app.tenant"))
+    @Test func `PX11 a tunnel request counts only with the key of the node, and unchanged`() throws {
+        let request = TunnelRequest(
+            client: try #require(IPHost("2001:db8::1")), server: Endpoint(host: try #require(IPHost("10.0.1.1")), port: 5434))
+        let body = Array(request.packet(key: [1]).readableBytesView.dropFirst(8))
+        #expect(TunnelRequest(body: body, key: [1]) == request && TunnelRequest(body: body, key: [2]) == nil)
+        for index in body.indices {
+            var changed = body
+            changed[index] ^= 1
+            #expect(TunnelRequest(body: changed, key: [1]) == nil && TunnelRequest(body: Array(body[..<index]), key: [1]) == nil)
         }
     }
 
@@ -94,24 +86,21 @@ import Testing
             let buffer = ByteBuffer(bytes: bytes)
             if case .complete(_, let length) = ProxyHeader.parse(buffer) { #expect(length <= bytes.count) }
             if case .complete(let message) = Message.parse(buffer, limit: 1_000) {
-                var snapshot = SessionSnapshot()
-                snapshot.add(row: message.columns)
-                #expect(snapshot.obstacle != nil && message.errorField("C")?.count ?? 0 < bytes.count)
+                #expect(SessionSnapshot(names: [], rows: [message.columns]) == nil && message.errorField("C")?.count ?? 0 < bytes.count)
             }
             do {
                 let startup = try StartupMessage(packet: buffer)
-                #expect(startup.user.count <= 63)
+                #expect(startup.user.count <= 63 && startup.customSettings.count < bytes.count)
             } catch {
                 #expect(error.state == .protocolViolation)
             }
             #expect(ScramServer(initialResponse: .password(bytes), binding: nil)?.clientNonce.isEmpty != true)
             #expect(scram.verify(clientFinal: bytes, serverFirst: Array("r=abc".utf8), verifier: verifier) == nil)
             let outcomes = [0, Int(random.next() % UInt64(bytes.count))].map { cut in
-                var (state, watcher) = (RelayState(), StatementWatcher())
+                var (state, watcher) = (RelayState(), StatementWatcher(reported: ReportedParameters()))
                 for part in [bytes[..<cut], bytes[cut...]] { part.withUnsafeBytes { state.noteClientBytes($0, statements: watcher) } }
-                for part in [bytes[..<cut], bytes[cut...]] { part.withUnsafeBytes { state.noteServerBytes($0) } }
-                watcher.scanner.scan(bytes)
-                return "\(state.isIdle) \(state.isInFlight) \(state.mayExplain) \(watcher.scanner.names.sorted())"
+                for part in [bytes[..<cut], bytes[cut...]] { part.withUnsafeBytes { state.noteServerBytes($0, statements: watcher) } }
+                return "\(state.isIdle) \(state.isInFlight) \(state.mayExplain) \(watcher.findings.changed.count) \(watcher.unnamed)"
             }
             #expect(outcomes[0] == outcomes[1], "seed \(seed)")
         }

@@ -58,6 +58,21 @@ import Testing
         extended.server(Wire.message("C", [0]) + Wire.ready("I"))
         #expect(extended.isIdle)
     }
+
+    /// Letters before `>` are the client's messages, those behind it the server's. Only the last step leaves the session idle.
+    @Test(arguments: [
+        "PBESH>12CZ", "Q>G dSHSc> >CZ", "QSdc>G >CZ", "BEHS>2G dHScH>C S>Z", "BESdcS>2G >CZ", "BES>2G d>E fS>Z", "BES>2G d>E S>Z",
+        "BESdcS>EZ >Z", "ScS>Z >Z", "BES>2G dcSQ>CZ >CZ", "BES>2GE >Z",
+    ])
+    func `PX14 Flush, and a Sync that the server ignores, leave no request open`(script: String) {
+        var state = ready
+        let steps = script.split(separator: " ").map { $0.split(separator: ">", omittingEmptySubsequences: false) }
+        for (index, step) in steps.enumerated() {
+            for kind in step[0].utf8 { state.client([kind, 0, 0, 0, 4]) }
+            for kind in step[1].utf8 { state.server([kind, 0, 0, 0, 5, UInt8(ascii: "I")]) }
+            #expect(state.isIdle == (index == steps.count - 1), "step \(index)")
+        }
+    }
 }
 
 extension RelayState {

@@ -15,6 +15,13 @@ extension NodeConfiguration {
         package var replicaMaxLag = SizeValue(bytes: 16 << 20)
         package var switchoverDrainTimeout: Duration = .seconds(3)
         package var movesSessions: Bool = false
+        package var movedRoles: [String] = []
+        package var movedDatabases: [String] = []
+        package var customSettings: [String] = []
+        package var movesDespiteUnloggedTables: Bool = false
+        package var queueTimeout: Duration = .seconds(10)
+        package var queueSize: Int = 1_000
+        package var reservedConnections: Int = 2
         package var tlsMode: ProxyTLSMode = .auto
         package var certificateFile: String?
         package var keyFile: String?
@@ -105,8 +112,29 @@ extension ConfigurationKey {
             "proxy.move_sessions", \.proxy.movesSessions, .flag,
             "a switchover moves idle sessions to the new primary; applies to sessions that begin afterwards", [.cluster, .reload]),
         Self(
+            "proxy.move_roles", \.proxy.movedRoles, .list(of: "a role") { $0.isEmpty ? nil : $0 },
+            "sessions of these roles move even if proxy.move_sessions is false", [.cluster, .reload], example: "shop"),
+        Self(
+            "proxy.move_databases", \.proxy.movedDatabases, .list(of: "a database") { $0.isEmpty ? nil : $0 },
+            "sessions of these databases move even if proxy.move_sessions is false", [.cluster, .reload], example: "shop"),
+        Self(
+            "proxy.custom_settings", \.proxy.customSettings,
+            .list(of: "the name of a custom setting, such as app.tenant") { $0.contains(".") && !$0.contains(",") ? $0 : nil },
+            "custom settings that move with a session although no SQL names them", [.cluster, .reload], example: "app.tenant"),
+        Self(
+            "proxy.move_despite_unlogged", \.proxy.movesDespiteUnloggedTables, .flag,
+            "sessions move although the switchover empties unlogged tables of their database", [.cluster, .reload]),
+        Self(
+            "proxy.queue_timeout", \.proxy.queueTimeout, .duration(.zero ... .seconds(600)),
+            "how long a new client waits for a connection slot of a full server; 0s turns the queue and the reserve off",
+            [.cluster, .reload]),
+        Self("proxy.queue_size", \.proxy.queueSize, .integer(0...1_000_000), "how many clients may wait for one server", .reload),
+        Self(
+            "proxy.reserved_connections", \.proxy.reservedConnections, .integer(0...100),
+            "connection slots of each server that the proxy leaves free for rewinds and clones", [.cluster, .reload]),
+        Self(
             "proxy.tls_mode", \.proxy.tlsMode, .choice,
-            "where a client's TLS ends; auto: at the proxy if access rules are enforced and none needs client certificates or GSSAPI",
+            "where a client's TLS ends; auto: at the proxy if access rules are enforced and none for its address needs pass-through",
             .reload),
         Self(
             "proxy.tls_cert", \.proxy.certificateFile, .optional(.path), "certificate that clients see; with proxy.tls_key", .reload,

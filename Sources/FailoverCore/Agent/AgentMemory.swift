@@ -162,7 +162,7 @@ struct AgentMemory: Sendable {
             promotion.forget(failed: action)
             // Data that is still in force may have lost its `standby.signal`.
             if changesData(action) { (stopped, preparedStart) = (nil, nil) }
-            if case .checkpoint = action { directives.checkpointEnded(error: error.message) }
+            if case .checkpoint = action { directives.checkpointEnded(error: error.message + (error.detail.map { ": \($0)" } ?? "")) }
             return
         }
         switch (action, outcome) {

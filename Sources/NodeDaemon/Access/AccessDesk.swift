@@ -1,5 +1,6 @@
 import AccessRules
 import ClusterModel
+import ConfigFiles
 import FailoverCore
 import NodeCore
 import PostgresControl
@@ -17,7 +18,7 @@ struct AccessDesk: Sendable {
             var record: AccessRulesRecord? = update.rules
             record?.text = update.rules?.text?.redacted
             return .cluster(record, isEnforced: update.isEnforced)
-        case .compare(let text?, let asksServer): return .comparison(try await requireServer().compare(with: text, asksServer: asksServer))
+        case .compare(let text?, let asksServer): return .comparison(try await preview(text, asksServer: asksServer))
         case .compare(nil, _): return .comparison(try await compareWithCluster())
         case .apply(let version, let isEnforced):
             try await directory.rules.waitUntilApplied(version: version, isEnforced: isEnforced)
@@ -28,7 +29,7 @@ struct AccessDesk: Sendable {
     }
 
     /// nil on a witness, and before the node has data.
-    static func diagnosis(driver: NodeDriver, server: ServerAccessControl?) async -> AccessDiagnosis? {
+    static func diagnosis(driver: NodeDriver, server: ServerAccessControl?, configuration: NodeConfiguration) async -> AccessDiagnosis? {
         guard let server, let facts = server.facts else { return nil }
         let update: AccessUpdate = await driver.look { $0.accessUpdate }
         var diagnosis: AccessDiagnosis = AccessDiagnosis(isEnforced: update.isEnforced)
@@ -36,7 +37,26 @@ struct AccessDesk: Sendable {
         diagnosis.passwordlessRules = exposed.map { "\($0.path):\($0.line): \($0)" }
         diagnosis.differingNodes = await driver.look { $0.nodesWithOtherAccessRules }
         diagnosis.problem = facts.problem
+        if update.isEnforced {
+            diagnosis.proxyEffects = server.current.map { effects(of: $0.published.access, configuration: configuration) }
+        }
         return diagnosis
+    }
+
+    private static func effects(of server: ServerAccess, configuration: NodeConfiguration) -> ProxyEffects {
+        RuleSurvey(access: ProxyAccess(server: server, proxyAddress: configuration.ownAddress), mode: configuration.proxy.tlsMode).effects
+    }
+
+    private func preview(_ text: AccessText, asksServer: Bool) async throws(BastionError) -> RuleComparison {
+        var comparison: RuleComparison = try await requireServer().compare(with: text, asksServer: asksServer)
+        let configuration: NodeConfiguration = directory.live.configuration
+        if await driver.look({ $0.accessUpdate.isEnforced }),
+            var access = directory.predictedAccess(hba: text.hba, on: configuration.node.name)
+        {
+            access.tunnel = TunnelEntrance(port: configuration.proxy.primaryPort.number, key: [])
+            comparison.proxyEffects = Self.effects(of: access, configuration: configuration)
+        }
+        return comparison
     }
 
     private func requireServer() throws(BastionError) -> ServerAccessControl {
@@ -65,21 +85,37 @@ struct AccessDesk: Sendable {
             address: address, isEncrypted: login.usesTLS && access.tls != .off, database: login.database ?? "", user: login.user,
             isPhysicalReplication: login.database == nil)
         attempt.hostName = login.hostName
-        if access.verdict(for: attempt) == .needsRoleMemberships { attempt.memberOf = await server.credentials(of: login.user)?.memberOf }
+        let configuration: NodeConfiguration = directory.live.configuration
+        let isEnforced: Bool = await driver.look { $0.accessUpdate.isEnforced }
+        var proxy: ProxyAccess = ProxyAccess(server: access, proxyAddress: isEnforced ? configuration.ownAddress : nil)
+        proxy.proxyHostName = IPHost(configuration.node.address.text) == nil ? configuration.node.address.text : ""
+        let decide: (LoginAttempt) -> ProxyAccess.Decision = { [proxy] in
+            isEnforced ? proxy.decide($0, mode: configuration.proxy.tlsMode) : proxy.decideDirect($0)
+        }
+        if decide(attempt) == .needsRoleMemberships { attempt.memberOf = await server.credentials(of: login.user)?.memberOf }
+        attempt.address = proxy.addressAtServer(of: address)
         let rule: AccessRule? = access.decidingRule(for: attempt)
         var answer: LoginAnswer = LoginAnswer(
             method: nil, refusal: nil, rule: rule?.description, place: rule.map { "\($0.path):\($0.line)" },
             serverOffersTLS: access.tls != .off)
-        switch access.verdict(for: attempt) {
-        case .admit(let rule): answer.method = rule.method
-        case .refuse(let message): answer.refusal = message
+        var notes: [String] = attempt.address == address ? [] : ["the proxy takes a client on loopback for \(attempt.address)"]
+        switch decide(attempt) {
+        case .admitted(let rule, _):
+            answer.method = rule.method
+            if isEnforced, attempt.isEncrypted, proxy.passesThrough(client: address, mode: configuration.proxy.tlsMode) {
+                notes.append("TLS passes through the proxy for this address, so the session cannot move in a switchover")
+            }
+        case .refused(let message), .refusedByServer(_, _, let message):
+            answer.refusal = message
+            if case .admit = access.verdict(for: attempt) { notes.append("a direct connection to PostgreSQL's port is admitted") }
         case .needsRoleMemberships:
             throw BastionError(.unavailable, "could not look up the memberships of role \"\(login.user)\"", hint: "see `pgbastion status`")
-        case .needsHostName:
+        case .needsHostName, .needsProxyHostName:
             throw BastionError(
                 .invalidRequest, "the rule at \(answer.place ?? "") depends on the client's host name",
                 hint: "give the name that the address resolves to with --host-name, or an empty one if it has none")
         }
+        answer.proxyNotes = notes
         return answer
     }
 }

@@ -4,6 +4,7 @@ import ConfigFiles
 import LocalNode
 import NodeCore
 import PostgresControl
+import ProxyServer
 import RaftIO
 import Synchronization
 
@@ -33,6 +34,7 @@ package final class AccessDirectory: Sendable {
     let rules: AccessRuleKeeper
     let secrets: SecretKeeper
     let refusals: RefusalLog
+    let live: LiveSettings
     private let me: NodeName
     private let replicationUser: String
     private let local: ServerAccessControl?
@@ -42,6 +44,7 @@ package final class AccessDirectory: Sendable {
     private let audience: Mutex<Audience> = Mutex(Audience())
 
     package init(live: LiveSettings, gateway: DaemonGateway, postgres: PostgresLink?, log: @escaping @Sendable (NodeEvent) -> Void) {
+        self.live = live
         me = gateway.me
         replicationUser = live.configuration.postgresql?.replicationUser ?? PostgresSettingsInput.usualReplicationUser
         local = postgres?.server.access
@@ -81,6 +84,17 @@ package final class AccessDirectory: Sendable {
             case .credentials(let credentials)? = await ask(.credentials(role: role), of: member)
         else { return nil }
         return credentials
+    }
+
+    /// - Returns: nil if that node's server could not be asked within 2 s.
+    func grantSlots(_ question: SlotQuestion) async -> SlotGrant? {
+        guard question.server != me else {
+            return await local?.grantSlots(to: nil, connecting: question.connecting, reserve: question.reserve)
+        }
+        guard let member = state.withLock({ $0.update.server(named: question.server)?.endpoint.memberID }),
+            case .slots(let grant)? = await ask(.slots(connecting: question.connecting, reserve: question.reserve), of: member)
+        else { return nil }
+        return grant
     }
 
     var serverNames: [NodeName] { state.withLock { $0.update.servers.map(\.endpoint.name) } }
@@ -161,8 +175,13 @@ package final class AccessDirectory: Sendable {
 
     /// What the server has unless somebody edited its files; nil if the cluster has no rules, or they include files of that node.
     private func replicatedRules(on server: AccessUpdate.Server) -> ServerAccess? {
+        state.withLock { $0.update.rules?.text?.hba }.flatMap { predictedAccess(hba: $0, on: server.endpoint.name) }
+    }
+
+    /// What a server would have under the operator's rules `text`; nil if they include files.
+    func predictedAccess(hba text: String, on node: NodeName) -> ServerAccess? {
         let update: AccessUpdate = state.withLock { $0.update }
-        guard let text = update.rules?.text?.hba else { return nil }
+        guard let server = update.server(named: node) else { return nil }
         var context: AuthContext = AuthContext()
         if let own = IPHost(server.endpoint.host)?.bytes, let address = InterfaceAddress(address: own, mask: own.map { _ in 0xFF }) {
             context.interfaces.append(address)

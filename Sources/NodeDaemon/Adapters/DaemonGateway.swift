@@ -86,7 +86,8 @@ package struct DaemonGateway: ClusterGateway {
         // During a rolling upgrade: the leader cannot read the question, so this node says what it knows.
         case .refused(let error) where metadata.rehearses && error.code == .invalidData: return try await local(request, metadata)
         case .refused(let error): throw error
-        case .secrets, .asked, .serverAccess, .credentials: throw BastionError(.internal, "the Raft leader sent an unexpected response")
+        case .secrets, .asked, .serverAccess, .credentials, .slots:
+            throw BastionError(.internal, "the Raft leader sent an unexpected response")
         }
     }
 
@@ -111,7 +112,7 @@ package struct DaemonGateway: ClusterGateway {
         switch try PeerCoding.decode(PeerAnswer.self, bytes) {
         case .asked(let reply): return reply
         case .refused(let error): throw error
-        case .reply, .secrets, .serverAccess, .credentials: throw NodeReply.mismatch(request)
+        case .reply, .secrets, .serverAccess, .credentials, .slots: throw NodeReply.mismatch(request)
         }
     }
 

@@ -17,6 +17,8 @@ enum PeerQuestion: Codable, Sendable {
     case serverAccess
     /// For the proxy of a member that has proven the cluster secret. Not a `NodeRequest`, so that no operation can ask it.
     case credentials(role: String)
+    /// Connection slots on the node's server, for the proxy of a member.
+    case slots(connecting: Int, reserve: Int)
 }
 
 enum PeerAnswer: Codable, Sendable {
@@ -25,5 +27,6 @@ enum PeerAnswer: Codable, Sendable {
     case asked(NodeReply)
     case serverAccess(PublishedAccess)
     case credentials(RoleCredentials)
+    case slots(SlotGrant?)
     case refused(BastionError)
 }

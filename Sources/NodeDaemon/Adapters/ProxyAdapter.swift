@@ -40,16 +40,23 @@ final class ProxyAdapter: Sendable {
                 ).detach()
             },
             lookUpRole: { await ProxyAdapter.lookUp($0, in: access) },
+            grantSlots: { await access.grantSlots($0) },
             onEvent: { event, count in
                 metrics.note(event, count: count)
                 switch event {
                 case .refused(let refusal): access.note(refusal, count: count)
                 case .reached(let stage): reporter.update { $0.stage = stage }
+                case .moved: log(NodeEvent(.info, "proxy.sessions_moved", "sessions moved to the new primary", ["sessions": "\(count)"]))
                 case .notMoved(let reason):
-                    log(NodeEvent(.warning, "proxy.sessions_not_moved", "sessions could not move: \(reason)", ["sessions": "\(count)"]))
+                    let fields: [String: String] = ["sessions": "\(count)"]
+                    let message: String = "sessions could not move: \(VisibleText.line(reason))"
+                    log(NodeEvent(reason == ProxyEvent.movingIsOff ? .info : .warning, "proxy.sessions_not_moved", message, fields))
+                case .queued(let outcome, let server) where outcome != .admitted:
+                    let fields: [String: String] = ["server": server.rawValue, "result": outcome.rawValue, "sessions": "\(count)"]
+                    log(NodeEvent(.warning, "proxy.server_full", "new sessions found no free connection slot", fields))
                 case .certificateUnusable(let reason):
                     log(NodeEvent(.error, "proxy.certificate_unusable", "the proxy could not read its certificate", ["detail": reason]))
-                case .accepted, .closed, .joined, .parted, .routingFailed, .cut, .held, .holdEnded, .moved: break
+                case .accepted, .closed, .joined, .parted, .routingFailed, .cut, .held, .holdEnded, .queued: break
                 }
             },
             onProblem: { log(NodeEvent(.error, "proxy.failed", $0.message, ["detail": $0.detail ?? ""])) })
@@ -75,7 +82,7 @@ final class ProxyAdapter: Sendable {
     @Sendable private func sendSettings() {
         let settings: ProxySettings = settings
         supervisor.configure(settings)
-        reporter.update { $0.movesSessions = settings.movesSessions }
+        reporter.update { $0.movesSessions = settings.movesSomeSessions }
     }
 
     /// Clients that verified the server's own certificate before TLS ended at the proxy keep seeing it.
@@ -142,11 +149,22 @@ extension NodeConfiguration {
         (settings.connectTimeout, settings.drainTimeout) = (proxy.connectTimeout, proxy.drainTimeout)
         settings.deadServerTimeout = proxy.deadServerTimeout
         (settings.switchoverDrainTimeout, settings.movesSessions) = (proxy.switchoverDrainTimeout, proxy.movesSessions)
+        var moves: MoveOptions = MoveOptions()
+        (moves.roles, moves.databases) = (proxy.movedRoles, proxy.movedDatabases)
+        (moves.customSettings, moves.ignoresUnloggedTables) = (proxy.customSettings, proxy.movesDespiteUnloggedTables)
+        settings.moveOptions = moves
+        if proxy.queueTimeout > .zero {
+            settings.queue = QueueOptions(timeout: proxy.queueTimeout, size: proxy.queueSize, reserve: proxy.reservedConnections)
+        }
+        settings.nodeAddress = ownAddress
         (settings.tlsMode, settings.loadBalancers) = (proxy.tlsMode, proxy.loadBalancers)
         let generated: TLSContext.Identity = TLSContext.Identity(certificate: ownCertificates.certificate, key: ownCertificates.key)
         settings.tlsFiles = .init(identity: proxyIdentity ?? serverIdentity ?? generated, clusterAuthorities: ownCertificates.authorities)
         return settings
     }
+
+    /// It blocks if `node.address` is a host name.
+    var ownAddress: IPHost? { IPHost(node.address.text) ?? Resolver.addresses(of: node.address.text).first }
 
     private var proxyIdentity: TLSContext.Identity? {
         guard let certificate = proxy.certificateFile, let key = proxy.keyFile else { return nil }

@@ -165,6 +165,7 @@ package final class Daemon: Sendable {
                 view: { [gateway] in await gateway.view() },
                 connections: { [proxy] in await proxy.sessions() },
                 clients: { [proxy] in await proxy.supervisor.activity(includesClients: true).clients },
+                sessionTally: { [proxy] in await proxy.supervisor.tally($0) },
                 metrics: { [gateway, metrics, proxy] in metrics.render(await gateway.view(), await proxy.supervisor.activity()) },
                 logs: { [logs] in logs.ring?.records($0) ?? [] },
                 memory: { [driver] query in
@@ -212,6 +213,7 @@ package final class Daemon: Sendable {
         guard let settings = configuration.postgresql, let directory = settings.dataDirectory else { return (nil, nil) }
         var input: PostgresSettingsInput = configuration.postgresInput(settings, dataDirectory: directory)
         input.postInit = postInit
+        input.proxyPort = configuration.proxy.primaryPort.number
         let server = PostgresServer(input)
         var guardArguments = configuration.guardArguments
         guardArguments.clusterID = cluster

@@ -11,6 +11,7 @@ package final class NodeDesk: Sendable {
         var view: @Sendable () async -> ClusterView
         var connections: @Sendable () async -> [ProxySessions]
         var clients: @Sendable () async -> [ProxiedClient]
+        var sessionTally: @Sendable (SessionTally.Question) async -> SessionTally?
         var metrics: @Sendable () async -> String
         var logs: @Sendable (LogQuery) -> [LogRecord]
         var memory: @Sendable (MemoryQuery) async -> ClusterMemory?
@@ -41,6 +42,9 @@ package final class NodeDesk: Sendable {
         case .inspect(let inspection): return .inspected(try await services.inspect(inspection, metadata))
         case .connections: return .connections(await services.connections())
         case .clients: return .clients(await services.clients())
+        case .sessionTally(let question):
+            guard let tally = await services.sessionTally(question) else { throw BastionError(.unavailable, "the proxy did not answer") }
+            return .sessionTally(tally)
         case .mintToken: return .token(TokenMint.mint())
         case .metrics: return .text(await services.metrics())
         case .logs(let query): return .logs(services.logs(query))

@@ -33,7 +33,7 @@ struct NodeInspection: Sendable {
         var result = await machine
         result.raft = await raft(configuration, measuresDisk: topics.contains(.raft))
         result.peers = await peers
-        result.access = await AccessDesk.diagnosis(driver: driver, server: postgres?.server.access)
+        result.access = await AccessDesk.diagnosis(driver: driver, server: postgres?.server.access, configuration: configuration)
         if let server = await server { server(&result) }
         return result
     }

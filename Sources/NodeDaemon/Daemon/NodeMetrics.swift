@@ -80,6 +80,7 @@ package final class NodeMetrics: Sendable {
         case .cut(_, let reason, _): registry.counter("proxy_sessions_cut_total", reason.rawValue).increment(by: UInt64(count))
         case .moved: registry.counter("proxy_sessions_moved_total", "moved").increment(by: UInt64(count))
         case .notMoved: registry.counter("proxy_sessions_moved_total", "ended").increment(by: UInt64(count))
+        case .queued(let outcome, _): registry.counter("proxy_sessions_queued_total", outcome.rawValue).increment(by: UInt64(count))
         case .holdEnded(let duration, _): for _ in 0..<count { registry.histogram("proxy_hold_seconds").observe(duration.inSeconds) }
         case .closed, .joined, .parted, .held, .refused, .reached, .certificateUnusable: break
         }

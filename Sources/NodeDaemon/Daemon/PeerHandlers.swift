@@ -81,6 +81,9 @@ struct PeerHandlers: Sendable {
                 guard let rules = peers.postgres?.access.current else { throw BastionError(.unavailable, "this node has no access rules") }
                 answer = .serverAccess(rules.published)
             case .credentials(let role): answer = .credentials(try await credentials(of: role, for: hello.memberID))
+            case .slots(let connecting, let reserve):
+                let (connecting, reserve) = (Int(UInt16(clamping: connecting)), Int(UInt16(clamping: reserve)))
+                answer = .slots(await peers.postgres?.access.grantSlots(to: hello.memberID, connecting: connecting, reserve: reserve))
             }
         } catch {
             answer = .refused(error)

@@ -96,6 +96,7 @@ package enum HBASetOperation: CatalogueOperation {
             case .failure(let error): output.warnings.append("\(node) could not check the rules: \(error.message)")
             case .success(let comparison):
                 guard let wanted = comparison.wanted else { continue }
+                if checked == nil { output.warnings += comparison.proxyEffects?.sentences ?? [] }
                 checked = wanted
                 if !comparison.isManaged {
                     output.warnings.append("\(node) keeps its own files: postgresql.manage_hba is false")
@@ -113,6 +114,13 @@ package enum HBASetOperation: CatalogueOperation {
                 .invalidData, "the new pg_hba.conf has no rules", detail: "Nothing was changed.",
                 hint: "to refuse every client, write `host all all all reject`")
         }
+    }
+}
+
+extension ProxyEffects {
+    var sentences: [String] {
+        refusals.map { "the proxies refuse the clients of \(VisibleText.line($0))" }
+            + passThrough.map { "TLS passes through the proxies, and sessions cannot move, for all addresses of \(VisibleText.line($0))" }
     }
 }
 

@@ -37,7 +37,7 @@ package enum HBATestOperation: CatalogueOperation {
     package static let definition: OperationDefinition = OperationDefinition(
         name: "hba.test", summary: "show whether the access rules admit a client, and by which rule",
         discussion: """
-            Judges a direct connection by the rules in force on the primary. No connection is made, and no password is checked. \
+            Decides as the primary's proxy does, by the rules in force there. No connection is made, and no password is checked. \
             Exits 2 if the client is refused.
             """,
         parameters: [
@@ -73,7 +73,7 @@ package enum HBATestOperation: CatalogueOperation {
                 address: input.address, hostName: input.hostName, user: input.user,
                 database: input.replication == true ? nil : input.database ?? input.user, usesTLS: input.noTls != true))
         guard case .test(let answer) = try await queries.ask(node, question) else { throw queries.mismatch(question) }
-        var warnings: [String] = []
+        var warnings: [String] = answer.proxyNotes ?? []
         if input.noTls != true, !answer.serverOffersTLS { warnings.append("\(node) does not offer TLS: this is for a client without it") }
         if try await !queries.cluster().isEnforced { warnings.append("the proxies do not enforce this; see `pgbastion hba enforce`") }
         return Output(

@@ -20,6 +20,8 @@ package struct RoleChangeOutput: OperationOutput {
     @Nullable package var plan: OperationPlan?
     /// Set when the change begins later (`at`).
     @Nullable package var planned: PlanRow? = nil
+    /// Of a switchover that has finished, and of its dry run.
+    @Nullable package var sessions: SessionAccount? = nil
 
     package var names: [String] { to.map { [$0.rawValue] } ?? [] }
 
@@ -31,7 +33,7 @@ package struct RoleChangeOutput: OperationOutput {
         if let end = endOfLease { sentence += "; \(end)" }
         if provenLossless == true { sentence += "; nothing acknowledged was lost" }
         if let lostBytesMax, lostBytesMax > 0 { sentence += "; at most \(SizeValue(bytes: lostBytesMax)) were lost" }
-        return sentence
+        return ([sentence] + (sessions?.lines(isForecast: false) ?? [])).joined(separator: "\n")
     }
 
     /// Why the old primary cannot write any more; nil when there was none, or it is the same node.

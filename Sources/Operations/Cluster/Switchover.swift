@@ -20,7 +20,7 @@ package enum SwitchoverOperation: CatalogueOperation {
         discussion: """
             Runs a checkpoint, holds new transactions, stops the primary, and promotes the target once it has all WAL. The old primary \
             becomes a replica. Without a target, the best candidate is chosen. Works while paused. With `at` it is scheduled; if a check \
-            fails at that time, it is retried for 5 minutes.
+            fails at that time, it is retried for 5 minutes. A dry run and the result count the sessions that move and end, by reason.
             """,
         parameters: [
             ParameterDefinition(
@@ -58,7 +58,14 @@ package enum SwitchoverOperation: CatalogueOperation {
                 to: target, maxLagBytes: input.maxLag?.bytes, maxTransactionSeconds: input.maxTransaction?.seconds)
             return try await plan(action, PlannedTime(at, now: view.capturedAt), from: old, to: target, in: context)
         }
-        return try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
+        var output = try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
+        guard output.finished || (output.plan != nil && !output.alreadySo) else { return output }
+        let question: SessionTally.Question =
+            output.finished ? .result(switchoverID: output.operationID ?? "") : .forecast(target: output.to)
+        let sessions = await SessionAccount(asking: question, in: context)
+        output.sessions = sessions
+        output.plan?.steps += sessions.lines(isForecast: true)
+        return output
     }
 
     /// Whoever is the best replica then: a target that nobody named is not chosen before.

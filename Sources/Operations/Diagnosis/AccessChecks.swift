@@ -20,6 +20,16 @@ enum AccessChecks {
             access.problem.map { .fail($0) } ?? .ok("they are in force")
         },
         check(
+            "hba_proxy", .warning, asks: "the clients of every access rule can log in through the proxies",
+            hint: "see `pgbastion hba test`; give these clients a role of their own, or let them connect to PostgreSQL's port"
+        ) { access in
+            guard let effects = access.proxyEffects else { return .skipped("the proxies do not enforce the access rules") }
+            if let first = effects.sentences.first, !effects.refusals.isEmpty {
+                return .fail(first, detail: effects.sentences.joined(separator: "\n"))
+            }
+            return .ok(effects.sentences.first ?? "every rule works through the proxies")
+        },
+        check(
             "hba_match", .warning, asks: "pg_hba.conf and pg_ident.conf have the same rules on every node",
             hint: "see `pgbastion hba diff`; `pgbastion hba set --file FILE` gives all nodes the same rules"
         ) { access in

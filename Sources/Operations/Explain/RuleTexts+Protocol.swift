@@ -152,8 +152,9 @@ extension RuleTable {
         PX12 only a configured load balancer can name the real client, and it must
         PX13 TLS that ends at the proxy is encrypted again to the server, with channel binding on both connections
         PX14 a switchover waits a limited time until no proxy has an open transaction
-        PX15 an idle session moves to the new primary with its state, or it ends
+        PX15 an idle session moves to the new primary only if its new session compares equal, or it ends
         PX16 sessions outlive a restart of the daemon, and the lease deadline still applies to them
+        PX17 new sessions wait in a bounded queue for a connection slot, and leave a reserve for rewinds and clones
         VI1 the virtual IP is held only under a lease
         VI2 the kernel removes the virtual IP unless the daemon renews it
         VI3 the virtual IP is probed before assignment and announced afterwards

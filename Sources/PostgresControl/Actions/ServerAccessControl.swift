@@ -1,5 +1,6 @@
 import AccessRules
 import ClusterModel
+import Synchronization
 
 /// The access rules and the service roles' passwords of one server, for the daemon.
 package final class ServerAccessControl: Sendable {
@@ -7,6 +8,8 @@ package final class ServerAccessControl: Sendable {
     private let worker: ServerWorker
     private let watch: AccessWatch
     private let reader: CredentialReader
+    private let slots: Mutex<ConnectionSlotLedger> = Mutex(ConnectionSlotLedger())
+    private let began: ContinuousClock.Instant = .now
     /// Why the cluster's rules could not be put in force the last time.
     private let failure: LiveValue<String?> = LiveValue(nil)
 
@@ -67,6 +70,12 @@ package final class ServerAccessControl: Sendable {
 
     /// - Returns: nil if the server did not answer within 2 s.
     package func credentials(of role: String) async -> RoleCredentials? { await reader.credentials(of: role) }
+
+    /// - Returns: nil if the server did not answer within 2 s.
+    package func grantSlots(to proxy: MemberID?, connecting: Int, reserve: Int) async -> SlotGrant? {
+        guard let free = await reader.freeSlots() else { return nil }
+        return slots.withLock { $0.grant(to: proxy, connecting: connecting, free: free, reserve: reserve, now: began.duration(to: .now)) }
+    }
 
     /// Takes rotated passwords over. On the primary it also changes the roles.
     package func adopt(rotated: PostgresSecrets) async throws(BastionError) { try await worker.adopt(rotated: rotated) }

@@ -35,7 +35,13 @@ final class AccessWatch: Sendable {
         case stopped([FileStamp?])
     }
 
+    private static let limitsQuery: String = """
+        SELECT current_setting('ssl_min_protocol_version'), current_setting('ssl_max_protocol_version'), current_setting('ssl_ciphers'),
+          current_setting('ssl_tls13_ciphers', true)
+        """
+
     private let input: PostgresSettingsInput
+    private let tunnelKey: [UInt8] = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
     /// Changed only by the health check, which runs once at a time.
     private let state: LiveValue<State> = LiveValue(State())
 
@@ -61,15 +67,20 @@ final class AccessWatch: Sendable {
         guard state.value.occasion != .reload(at: readAt) else { return }
         let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
         let stamp: FileStamp? = FileStamp(layout.hbaFile)
-        var found: Result<LocalAccess, BastionError> = read(layout: layout, offersTLS: offersTLS)
-        if case .success(let new) = found, new.published.access.rules != current?.published.access.rules {
-            do {
+        var found: Result<LocalAccess, BastionError>
+        do {
+            let row: [String?]? = try await session.run(Self.limitsQuery, within: .milliseconds(500)).first?.rows.first
+            let limits: TLSLimits? = row.map { $0.map { $0 ?? "" } }.map {
+                TLSLimits(minimumVersion: $0[0], maximumVersion: $0[1], ciphers: $0[2], tls13Ciphers: $0[3])
+            }
+            found = read(layout: layout, offersTLS: offersTLS, limits: limits)
+            if case .success(let new) = found, new.published.access.rules != current?.published.access.rules {
                 let tables: [SQLTable] = try await session.run(AccessErrors.hbaQuery, within: .milliseconds(500))
                 if let error = AccessErrors.first(in: tables) { found = .failure(error) }
-            } catch {
-                // This must not fail the health check. The next one asks again.
-                return
             }
+        } catch {
+            // This must not fail the health check. The next one asks again.
+            return
         }
         // A file that is only being checked, or was just replaced, is not what the server has loaded.
         guard !AccessRuleFiles(input: input, layout: layout).isInTrial, FileStamp(layout.hbaFile) == stamp else { return }
@@ -83,7 +94,7 @@ final class AccessWatch: Sendable {
         let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
         guard Files.exists(layout.hbaFile) else { return }
         let occasion: Occasion = stoppedOccasion(hbaFile: layout.hbaFile)
-        record(read(layout: layout, offersTLS: nil), for: occasion, layout: layout)
+        record(read(layout: layout, offersTLS: nil, limits: current?.published.access.tlsLimits), for: occasion, layout: layout)
     }
 
     private func stoppedOccasion(hbaFile: String) -> Occasion { .stopped([FileStamp(hbaFile), FileStamp(input.settingsFile)]) }
@@ -95,7 +106,9 @@ final class AccessWatch: Sendable {
             case .success(let new):
                 let hasChanged: Bool = new != next.current
                 next.current = new
-                if hasChanged { try DurableFiles.write(try OwnJSON.encode(new, lastGoodFile), to: lastGoodFile, lasting: false) }
+                var stored: LocalAccess = new
+                stored.published.access.tunnel = nil
+                if hasChanged { try DurableFiles.write(try OwnJSON.encode(stored, lastGoodFile), to: lastGoodFile, lasting: false) }
             case .failure(let error):
                 next.problem = error.message
                 guard next.current == nil, let text = try Files.read(lastGoodFile) else { break }
@@ -108,7 +121,7 @@ final class AccessWatch: Sendable {
     }
 
     /// - Parameter offersTLS: nil: as the configuration says.
-    private func read(layout: ConfigurationLayout, offersTLS: Bool?) -> Result<LocalAccess, BastionError> {
+    private func read(layout: ConfigurationLayout, offersTLS: Bool?, limits: TLSLimits?) -> Result<LocalAccess, BastionError> {
         let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
         let context: AuthContext = files.context
         do throws(BastionError) {
@@ -121,7 +134,9 @@ final class AccessWatch: Sendable {
                 hba: try AuthFile(text: own.hba, path: layout.hbaFile, context: context).canonicalLines,
                 ident: identLines(text: own.ident ?? "", path: layout.identFile, context: context))
             let (tls, certificate): (ServerTLS, ServerCertificate?) = encryption(layout: layout, isOn: offersTLS)
-            let access: ServerAccess = ServerAccess(rules: rules, tls: tls)
+            var access: ServerAccess = ServerAccess(rules: rules, tls: tls)
+            access.tlsLimits = tls == .off ? nil : limits
+            if access.needsPassThrough { access.tunnel = input.proxyPort.map { TunnelEntrance(port: $0, key: tunnelKey) } }
             // A renewed certificate has the same path.
             let issue: String = certificate.map { "\($0) \(String(describing: FileStamp($0.certificate)))" } ?? ""
             let digest: String = String(SHA256.hex(try OwnJSON.encode(access, layout.hbaFile) + issue).prefix(16))

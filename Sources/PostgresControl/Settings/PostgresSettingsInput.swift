@@ -56,6 +56,8 @@ package struct PostgresSettingsInput: Sendable {
     /// They follow pgbastion's own options, and override them.
     package var initdbOptions: [String] = []
     package var postInit: PostInitHook?
+    /// `proxy.primary_port` of this node.
+    package var proxyPort: Int?
     /// Standard output and error of the server.
     package var logFile: String
     /// Deadline of `facts()`.

@@ -12,6 +12,9 @@ final class Conversation {
 
     /// nil while the proxy talks to the client alone.
     let server: Connection?
+    /// They see these messages before the step that waits does.
+    var onParameterStatus: ((Message) -> Void)?
+    var onNotification: ((Message) -> Void)?
     private let client: Connection?
     private var serverStep: ((Message) -> Void)?
     private var clientStep: ((Message) -> Void)?
@@ -56,6 +59,8 @@ final class Conversation {
         case .complete(let message):
             server.consume(message.encodedLength)
             serverStep = nil
+            if message.kind == Message.Backend.parameterStatus { onParameterStatus?(message) }
+            if message.kind == Message.Backend.notification { onNotification?(message) }
             step(message)
         case .incomplete where !server.hasInputEnded: return false
         case .incomplete, .invalidLength: fail(.serverLost)
@@ -89,7 +94,7 @@ final class Conversation {
 
     /// No further step runs. What the client was told is sent.
     func end() {
-        (serverStep, clientStep, onFailure) = (nil, nil, nil)
+        (serverStep, clientStep, onFailure, onParameterStatus, onNotification) = (nil, nil, nil, nil, nil)
         flush()
     }
 }

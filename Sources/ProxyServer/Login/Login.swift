@@ -4,13 +4,19 @@ import NIOCore
 
 /// How the proxy can log in again for a session that it moves.
 enum SavedLogin {
-    /// The server asked for nothing, or for something that the proxy does not keep.
+    /// The server asked for nothing.
     case none
+    /// It asked for something that the proxy does not keep.
+    case other
     case scram(Scram.Keys)
     case md5
 
+    static let unrepeatable: String = "its authentication method cannot be repeated"
+
+    var isRepeatable: Bool { if case .other = self { false } else { true } }
+
     func satisfies(_ method: LoginMethod) -> Bool {
-        if case .none = self { false } else { method.checksRolePassword }
+        if case .none = self { false } else { isRepeatable && method.checksRolePassword }
     }
 }
 
@@ -35,6 +41,8 @@ final class Login {
         /// The body of BackendKeyData: the process ID and the secret of cancel requests.
         var cancelKey: [UInt8] = []
         var saved: SavedLogin = .none
+        /// Only if the session can move.
+        var reported: ReportedParameters = ReportedParameters()
     }
 
     let conversation: Conversation
@@ -92,7 +100,7 @@ final class Login {
             }
         }
         guard verifyServer() else { return }
-        if code == Message.Authentication.md5 { result.saved = .md5 }
+        result.saved = code == Message.Authentication.md5 ? .md5 : .other
         conversation.tellClient(message)
         conversation.awaitClient { self.conversation.tellServer($0) }
         awaitRequest()
@@ -141,6 +149,7 @@ final class Login {
         conversation.awaitServer { message in
             if message.kind == Message.Backend.error { return self.conversation.fail(.serverError(message)) }
             if message.kind == Message.Backend.keyData { self.result.cancelKey = message.bytes }
+            if message.kind == Message.Backend.parameterStatus, self.request.keepsKeys { self.result.reported.note(message.bytes) }
             self.conversation.tellClient(message)
             guard message.kind == Message.Backend.ready else { return self.awaitReady() }
             self.conversation.end()

@@ -1,3 +1,4 @@
+import AccessRules
 import Secrecy
 import Synchronization
 
@@ -6,14 +7,33 @@ final class ProxyTLS: Sendable {
     let towardsClients: TLSContext
     /// It accepts any certificate: SCRAM with channel binding authenticates the server, and `isSignedByCluster` does where that is not used.
     let towardsServers: TLSContext
+    private let identity: TLSContext.Identity
+    private let limited: Mutex<[TLSLimits: TLSContext]> = Mutex([:])
     private let authorities: [String]
     /// Channel bindings of the certificates that have been verified.
     private let verified: Mutex<Set<[UInt8]>> = Mutex([])
 
     init(files: ProxySettings.TLSFiles) throws(TLSError) {
+        identity = files.identity
         towardsClients = try .postgresServer(files.identity)
         towardsServers = try .client(trust: .everybody)
         authorities = try Certificate.read(files.clusterAuthorities).map(\.pem)
+    }
+
+    /// It reads the certificate files for limits that are new; nil if that fails.
+    func towardsClients(within limits: TLSLimits?) -> TLSContext? {
+        guard let limits else { return towardsClients }
+        return limited.withLock { contexts in
+            if let known = contexts[limits] { return known }
+            do throws(TLSError) {
+                contexts[limits] = try .postgresServer(
+                    identity, minimumVersion: limits.minimumVersion, maximumVersion: limits.maximumVersion, ciphers: limits.ciphers,
+                    tls13Ciphers: limits.tls13Ciphers)
+            } catch {
+                return nil
+            }
+            return contexts[limits]
+        }
     }
 
     func isSignedByCluster(_ session: TLSSession) -> Bool {

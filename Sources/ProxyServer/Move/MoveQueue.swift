@@ -1,4 +1,4 @@
-/// Lets only a few of the sessions that move log in or be read at a time, in order of arrival.
+/// Lets only a few of the sessions that move log in, be read or exit at a time, in order of arrival.
 final class MoveQueue {
     final class Ticket {
         fileprivate var start: (() -> Void)?

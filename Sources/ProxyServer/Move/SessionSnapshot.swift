@@ -1,82 +1,83 @@
 import NIOCore
 
-/// The state of an idle session that another server can be given (PX15). Text is in the session's client encoding.
+/// The state of an idle session, which another server's session is given and then compared with (PX15).
 struct SessionSnapshot: Equatable {
-    private struct Statement: Equatable {
+    struct Statement: Equatable {
         var name: [UInt8]
+        /// In the client encoding.
         var text: [UInt8]
         var parameterTypes: [UInt32]
         /// It was made by the SQL command PREPARE, which `text` is.
         var isFromSQL: Bool
+        /// As in `Answers.descriptions`. It has the origin of each column too, and a replica has the same OIDs.
+        var description: [UInt8] = []
+
+        /// The text of a PREPARE is the whole query string. Parse refuses one with further commands, so none runs twice.
+        var preparation: [Message] {
+            isFromSQL
+                ? [ExtendedQuery.parse(text: text)] + ExtendedQuery.run()
+                : [ExtendedQuery.parse(name: name, text: text, parameterTypes: parameterTypes)]
+        }
     }
 
-    /// The bodies of functions that may change a setting, from each such word to the end of its statement.
-    static let functionQuery: String = """
-        SELECT DISTINCT m[1] FROM pg_catalog.pg_proc p, pg_catalog.regexp_matches(
-            p.prosrc || coalesce(pg_catalog.pg_get_function_sqlbody(p.oid), ''), $r$((?:['$;]\\s*)?\\mset(?:_config|seed)?\\M[^;]*)$r$, 'gi') m
-        WHERE p.oid >= 16384
-        """
+    struct Unnamed: Equatable {
+        /// The body of the client's Parse message.
+        var parse: [UInt8]
+        var description: [UInt8]
+    }
 
-    /// Rows of a kind, a name, a value and parameter types. $1 lists the custom settings that the session may have.
-    static let stateQuery: String = """
-        WITH s AS (SELECT name, setting, source FROM pg_catalog.pg_settings)
-        SELECT 'setting', name, setting, '' FROM s
-            WHERE source = 'session' AND name NOT IN ('transaction_isolation', 'transaction_read_only', 'transaction_deferrable')
-        UNION ALL SELECT 'custom', n, pg_catalog.current_setting(n, true), ''
-            FROM pg_catalog.unnest(pg_catalog.string_to_array($1, ',')) n WHERE n NOT IN (SELECT pg_catalog.lower(name) FROM s)
-        UNION ALL SELECT 'identity', 'session_authorization', pg_catalog.current_setting('session_authorization'), ''
-        UNION ALL SELECT 'identity', 'role', pg_catalog.current_setting('role'), ''
-        UNION ALL SELECT CASE WHEN from_sql THEN 'prepare' ELSE 'parse' END, name, statement,
-            pg_catalog.array_to_string(parameter_types::pg_catalog.oid[], ' ')
-            FROM pg_catalog.pg_prepared_statements WHERE name <> '\(ExtendedQuery.ownStatement)'
-        UNION ALL SELECT 'obstacle', 'it listens on a channel', '', '' WHERE EXISTS (SELECT FROM pg_catalog.pg_listening_channels())
-        UNION ALL SELECT 'obstacle', 'it has a held cursor', '', '' WHERE EXISTS (SELECT FROM pg_catalog.pg_cursor() WHERE is_holdable)
+    /// Rows of a kind, a name, a text and parameter types. $1 lists unlogged relations, which a replica has without their rows.
+    private static let objectQuery: String = """
+        SELECT CASE WHEN from_sql THEN 'prepare' ELSE 'parse' END, name, statement,
+            array_to_string(parameter_types::oid[], ' ')
+          FROM pg_prepared_statement() WHERE name <> '\(ExtendedQuery.ownStatement)'
+        UNION ALL SELECT '', '', '', '' WHERE set_config('lock_timeout', '500ms', true) = ''
+        UNION ALL SELECT 'obstacle', 'it listens on a channel', '', '' FROM pg_listening_channels()
+        UNION ALL SELECT 'obstacle', 'it has a held cursor', '', '' FROM pg_cursor() WHERE is_holdable
         UNION ALL SELECT 'obstacle', 'it holds an advisory lock', '', ''
-            WHERE EXISTS (SELECT FROM pg_catalog.pg_lock_status() WHERE locktype = 'advisory' AND pid = pg_catalog.pg_backend_pid())
-        UNION ALL SELECT 'obstacle', 'it has temporary objects', '', '' WHERE EXISTS (SELECT FROM pg_catalog.pg_depend
-            WHERE refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass AND refobjid = pg_catalog.pg_my_temp_schema())
+          WHERE EXISTS (SELECT FROM pg_lock_status() WHERE locktype = 'advisory' AND pid = pg_backend_pid())
+        UNION ALL SELECT 'obstacle', 'it has temporary objects', '', '' WHERE EXISTS (SELECT FROM pg_depend
+          WHERE refclassid = 'pg_namespace'::regclass AND refobjid = pg_my_temp_schema())
+        UNION ALL SELECT 'obstacle', concat('the switchover empties the unlogged relation ', r::regclass), '', ''
+          FROM unnest(string_to_array($1, ',')::oid[]) r WHERE pg_relation_size(r) > 0
         """
 
+    /// The custom settings that were asked for.
+    var names: Set<SettingName> = []
+    var settings: SessionSettings = SessionSettings()
+    /// In the order of their names.
+    var statements: [Statement] = []
+    /// nil if there is none, or it cannot move.
+    var unnamed: Unnamed?
+    var reported: ReportedParameters = ReportedParameters()
     /// Why the session cannot move; nil if it can.
-    private(set) var obstacle: String?
-    private var settings: [[[UInt8]]] = []
-    private var identity: [[[UInt8]]] = []
-    private var statements: [Statement] = []
+    var obstacle: String?
 
     init(obstacle: String? = nil) { self.obstacle = obstacle }
 
-    /// Takes a row of `stateQuery`.
-    mutating func add(row: [[UInt8]?]?) {
-        guard let row, row.count == 4, let kind = row[0].map({ String(decoding: $0, as: UTF8.self) }), let name = row[1] else {
-            obstacle = "its state could not be read"
-            return
-        }
-        guard let value = row[2] else { return }
-        switch kind {
-        // Later values are read in the encoding that is in force then.
-        case "setting": settings.insert([name, value], at: name.elementsEqual("client_encoding".utf8) ? 0 : settings.count)
-        // SET LOCAL leaves an empty value behind, which differs from none.
-        case "custom" where value.isEmpty: settings.append([name, value])
-        case "custom": obstacle = "it has the custom setting \"\(String(decoding: name, as: UTF8.self))\""
-        case "identity": identity.insert([name, value], at: name.elementsEqual("role".utf8) ? identity.count : 0)
-        case "prepare", "parse":
-            let types: [UInt32] = (row[3] ?? []).split(separator: 32).compactMap { UInt32(String(decoding: $0, as: UTF8.self)) }
-            statements.append(Statement(name: name, text: value, parameterTypes: types, isFromSQL: kind == "prepare"))
-        default: obstacle = String(decoding: name, as: UTF8.self)
-        }
+    /// One transaction, which reads everything but the descriptions.
+    static func reading(names: Set<SettingName>, unloggedRelations: [[UInt8]]) -> [Message] {
+        func list(_ entries: some Sequence<[UInt8]>) -> [UInt8] { Array(entries.joined(separator: [UInt8(ascii: ",")])) }
+        let settings: [Message] = ExtendedQuery.query(SessionSettings.query, parameters: [list(names)])
+        let objects: [Message] = ExtendedQuery.query(objectQuery, parameters: [list(unloggedRelations)])
+        return ExtendedQuery.transaction(settings + objects, after: SessionSettings.identityQuery)
     }
 
-    /// What gives a new session this state, in one transaction.
-    var restoration: [Message] {
-        var messages: [Message] = [ExtendedQuery.parse(text: Array("SELECT pg_catalog.set_config($1, $2, false)".utf8))]
-        for pair in settings + identity { messages += ExtendedQuery.run(parameters: pair) }
-        for statement in statements {
-            // The text of a PREPARE is the whole query string. Parse refuses one with further commands, so none runs twice.
-            messages +=
-                statement.isFromSQL
-                ? [ExtendedQuery.parse(text: statement.text)] + ExtendedQuery.run()
-                : [ExtendedQuery.parse(name: statement.name, text: statement.text, parameterTypes: statement.parameterTypes)]
+    /// nil unless `rows` answer `reading`.
+    init?(names: Set<SettingName>, rows: [[[UInt8]?]]) {
+        guard let settings = SessionSettings(rows: rows.prefix { $0.count != 4 }) else { return nil }
+        (self.names, self.settings) = (names, settings)
+        for row in rows.drop(while: { $0.count != 4 }) {
+            guard row.count == 4, let kind = row[0].map({ String(decoding: $0, as: UTF8.self) }), let name = row[1] else { return nil }
+            guard kind != "obstacle" else {
+                obstacle = obstacle ?? String(decoding: name, as: UTF8.self)
+                continue
+            }
+            let types: [UInt32] = (row[3] ?? []).split(separator: 32).compactMap { UInt32(String(decoding: $0, as: UTF8.self)) }
+            statements.append(Statement(name: name, text: row[2] ?? [], parameterTypes: types, isFromSQL: kind == "prepare"))
         }
-        return messages + [ExtendedQuery.sync]
+        statements.sort { $0.name.lexicographicallyPrecedes($1.name) }
     }
+
+    var descriptionRequests: [Message] { statements.map { ExtendedQuery.describe(name: $0.name) } }
 }

@@ -1,74 +1,64 @@
-import AccessRules
 import ClusterModel
 import NIOCore
-import Secrecy
 
-/// The server connection that a session will move to: it logs in as the client did, and takes the session's state.
+/// The server connection that a session will move to. It is given the session's state, which is then read back and compared (PX15).
 ///
 /// It may begin on the switchover's target while that is still a replica, because sessions survive a promotion.
 final class Successor {
     enum State: Equatable {
         case working
-        /// It has the last state that it was given.
+        /// It has the last state that it was given, if any.
         case ready
         case failed(String)
     }
 
-    /// What it takes to log in again.
-    struct Identity {
-        var startup: StartupMessage
-        var address: IPHost
-        var saved: SavedLogin
-        var usesTLS: Bool
-    }
-
     let backend: RoutingTable.Backend
     private(set) var state: State = .working
-    private(set) var cancelKey: [UInt8] = []
+    private(set) var login: SuccessorLogin?
+    private(set) var hasUnnamedStatement: Bool = false
 
-    private let identity: Identity
+    private let identity: SuccessorLogin.Identity
     private let host: LoopSessions
     private var onChange: (() -> Void)?
-    private var dialer: ServerDialer?
-    private var conversation: Conversation?
-    private var isLoggedIn: Bool = false
-    private var isServerProven: Bool = false
-    private var wanted: (snapshot: SessionSnapshot, unnamedStatement: [UInt8]?)
-    private var applied: (snapshot: SessionSnapshot, unnamedStatement: [UInt8]?)?
     private var ticket: MoveQueue.Ticket?
+    private var wanted: SessionSnapshot?
+    /// What has been compared and found equal.
+    private var verified: SessionSnapshot?
+    private var defaults: [SettingName: [UInt8]] = [:]
 
     /// - Parameter onChange: Called later, whenever `state` has become `ready` or `failed`.
-    init(backend: RoutingTable.Backend, identity: Identity, snapshot: SessionSnapshot, host: LoopSessions, onChange: @escaping () -> Void) {
+    init(backend: RoutingTable.Backend, identity: SuccessorLogin.Identity, host: LoopSessions, onChange: @escaping () -> Void) {
         self.backend = backend
         self.identity = identity
         self.host = host
         self.onChange = onChange
-        wanted = (snapshot, nil)
-        ticket = host.moves.enqueue { host.surroundings.resolver.resolve(backend, on: host.loop, then: self.admit) }
+        ticket = host.moves.enqueue(logIn)
     }
 
-    func take(_ snapshot: SessionSnapshot, unnamedStatement: [UInt8]?) {
-        wanted = (snapshot, unnamedStatement)
-        if state == .ready { restore() }
+    func take(_ snapshot: SessionSnapshot) {
+        wanted = snapshot
+        if state == .ready, let conversation = login?.conversation { restore(in: conversation) }
     }
 
     /// Gives up the connection, which must be `ready`.
     func detach() -> Connection? {
-        let connection: Connection? = conversation?.server
-        conversation?.end()
-        conversation = nil
-        close()
-        return connection
+        defer { close() }
+        return login?.detach()
     }
 
     func close() {
         onChange = nil
         ticket?.release()
-        dialer?.cancel()
-        conversation?.end()
-        if isLoggedIn { conversation?.tellServer(Message(kind: Message.Frontend.terminate)) }
-        conversation?.server?.close()
-        (dialer, conversation) = (nil, nil)
+        login?.close()
+    }
+
+    private func logIn() {
+        login?.close()
+        verified = nil
+        let kept: String = defaults.keys.map { String(decoding: $0, as: UTF8.self) }.sorted().joined(separator: ", ")
+        login = SuccessorLogin(backend: backend, identity: identity, defaults: defaults, host: host, onReady: restore) { [self] reason in
+            fail(kept.isEmpty ? reason : "\(reason) with its former default of \(kept)")
+        }
     }
 
     private func fail(_ reason: String) {
@@ -78,114 +68,84 @@ final class Successor {
         if let report { host.loop.later(report) }
     }
 
-    // MARK: Login
-
-    /// PX11: the target's rules may differ from those that admitted the client.
-    private func admit(to endpoints: [Endpoint]) {
-        guard host.board.enforcesAccess, let first = endpoints.first else { return dial(endpoints) }
-        guard let access = host.board.policy.servers[backend.node] else {
-            return fail("the rules of server \"\(backend.node)\" are unknown")
-        }
-        Admission(access: access, node: backend.node, server: first, surroundings: host.surroundings, loop: host.loop)
-            .decide(identity.startup, from: identity.address, isEncrypted: identity.usesTLS) { outcome in
-                guard case .admitted(let rule, _) = outcome, LoginMethod(rule) == .trust || self.identity.saved.satisfies(LoginMethod(rule))
-                else {
-                    return self.fail("pg_hba.conf of server \"\(self.backend.node)\" does not admit it")
-                }
-                self.dial(endpoints)
-            }
-    }
-
-    private func dial(_ endpoints: [Endpoint]) {
-        guard onChange != nil else { return }
-        dialer = ServerDialer(endpoints: endpoints, firstPacket: identity.startup.packet, usesTLS: identity.usesTLS, host: host) {
-            outcome in
-            guard case .answered(let server) = outcome else { return self.fail("could not connect to server \"\(self.backend.node)\"") }
-            self.logIn(on: server)
-        }
-    }
-
-    private func logIn(on server: Connection) {
-        let conversation: Conversation = Conversation(server: server) { failure in
-            guard case .serverError(let error) = failure else { return self.fail("the login to server \"\(self.backend.node)\" failed") }
-            self.fail("server \"\(self.backend.node)\" refused it (SQLSTATE \(error.errorField("C") ?? ""))")
-        }
-        self.conversation = conversation
-        server.onEvent = { _ in conversation.advance() }
-        awaitLogin(conversation)
-        conversation.advance()
-    }
-
-    private func awaitLogin(_ conversation: Conversation) {
-        conversation.awaitServer { message in
-            if message.kind == Message.Backend.error { return conversation.fail(.serverError(message)) }
-            if let code = message.authenticationCode, code != Message.Authentication.ok { return self.answer(message, in: conversation) }
-            if message.kind == Message.Backend.keyData { self.cancelKey = message.bytes }
-            guard message.kind == Message.Backend.ready else { return self.awaitLogin(conversation) }
-            guard self.isServerProven || self.host.board.policy.trusts(conversation.server, as: self.backend.node) else {
-                return conversation.fail(.serverLost)
-            }
-            self.isLoggedIn = true
-            self.restore()
-        }
-    }
-
-    private func answer(_ request: Message, in conversation: Conversation) {
-        switch (request.authenticationCode, identity.saved) {
-        case (Message.Authentication.sasl, .scram(let keys)):
-            let scram: ScramClient = ScramClient(nonce: Scram.makeNonce(), binding: conversation.server?.tls?.channelBinding)
-            conversation.tellServer(scram.initialResponse)
-            conversation.awaitAuthentication(Message.Authentication.saslContinue) { serverFirst in
-                guard let answer = scram.respond(serverFirst: serverFirst, keys: keys) else { return conversation.fail(.serverLost) }
-                conversation.tellServer(answer.response)
-                conversation.awaitAuthentication(Message.Authentication.saslFinal) { signature in
-                    guard SecretBytes.areEqual(signature, answer.serverFinal) else { return conversation.fail(.serverLost) }
-                    self.isServerProven = true
-                    self.awaitLogin(conversation)
-                }
-            }
-        case (Message.Authentication.md5, .md5) where host.board.policy.trusts(conversation.server, as: backend.node):
-            let question: RoleQuestion = RoleQuestion(role: identity.startup.user, server: backend.node, acceptsReplica: true)
-            host.surroundings.roles.lookUp(question, on: host.loop) { credentials in
-                guard let response = PasswordExchange.md5Response(secret: credentials?.secret, salt: request.authenticationData) else {
-                    return conversation.fail(.serverLost)
-                }
-                conversation.tellServer(.password(response))
-                self.awaitLogin(conversation)
-                conversation.advance()
-            }
-        default: fail("its authentication method cannot be repeated")
-        }
-    }
-
-    // MARK: State
-
-    private func restore() {
-        guard let conversation else { return }
-        let goal: (snapshot: SessionSnapshot, unnamedStatement: [UInt8]?) = wanted
-        if let applied, applied == goal { return becomeReady(conversation) }
+    private func restore(in conversation: Conversation) {
+        guard let goal = wanted, goal != verified else { return becomeReady(conversation) }
         state = .working
-        var messages: [Message] = []
-        if applied?.snapshot != goal.snapshot {
-            if let applied, applied.snapshot != SessionSnapshot() {
-                messages = [ExtendedQuery.parse(text: Array("DISCARD ALL".utf8))] + ExtendedQuery.run() + [ExtendedQuery.sync]
-            }
-            messages += goal.snapshot.restoration
+        conversation.server?.inboxLimit = SessionMove.rowLimit
+        guard let verified, (verified.settings, verified.names, verified.reported) == (goal.settings, goal.names, goal.reported) else {
+            return restoreSettings(of: goal, in: conversation)
         }
-        conversation.request(messages) { error in
-            if let error { return self.fail("its settings or prepared statements could not be restored (SQLSTATE \(error))") }
-            // The client's Parse may have failed too; binding the statement is then an error on either server.
-            let unnamed: Message? = goal.unnamedStatement.map { Message(kind: Message.Frontend.parse, body: ByteBuffer(bytes: $0)) }
-            conversation.request([unnamed ?? ExtendedQuery.close(), ExtendedQuery.sync]) { _ in
-                self.applied = goal
-                self.restore()
+        restoreStatements(of: goal, present: verified.statements, in: conversation)
+    }
+
+    private func restoreSettings(of goal: SessionSnapshot, in conversation: Conversation) {
+        let discard: [Message] = [ExtendedQuery.parse(text: Array("DISCARD ALL".utf8))] + ExtendedQuery.run() + [ExtendedQuery.sync]
+        // A short `statement_timeout` is in force for the assignments that follow it, unless it is raised for the transaction.
+        let assign: String = "SELECT pg_catalog.set_config($1, $2, false), pg_catalog.set_config('statement_timeout', '5s', true)"
+        let assignments: [Message] =
+            [ExtendedQuery.parse(text: Array(assign.utf8))] + goal.settings.assignments.flatMap { ExtendedQuery.run(parameters: $0) }
+        let names: Set<SettingName> = goal.names.union(goal.settings.customNames)
+        let groups: [[Message]] = [
+            (verified == nil ? [] : discard) + assignments + [ExtendedQuery.sync],
+            SessionSnapshot.reading(names: names, unloggedRelations: []),
+        ]
+        conversation.requests(groups) { [self] answers in
+            let error: String? = answers[0].error ?? answers[1].error
+            guard error == nil, let found = SessionSnapshot(names: names, rows: answers[1].rows) else {
+                return fail("its settings or its role could not be restored (SQLSTATE \(error ?? "XX000"))")
             }
+            guard found.obstacle == nil, found.statements.isEmpty else { return fail("a new session does not begin empty") }
+            switch goal.settings.compare(with: found.settings, asked: names) {
+            case .differs(let reason): fail(reason)
+            case .needsDefaults(let values): logInAgain(with: values)
+            case .equal:
+                if let name = goal.reported.firstDifference(from: login?.reported ?? ReportedParameters()) {
+                    return fail(SessionSettings.difference(in: Array(name.utf8)))
+                }
+                restoreStatements(of: goal, present: [], in: conversation)
+            }
+        }
+    }
+
+    /// `SET` would give the same values, but `RESET` and `DISCARD ALL` would then go back to the new defaults.
+    private func logInAgain(with values: [SettingName: [UInt8]]) {
+        if let tried = values.keys.first(where: { defaults[$0] != nil }) { return fail(SessionSettings.difference(in: tried)) }
+        defaults.merge(values) { $1 }
+        logIn()
+    }
+
+    private func restoreStatements(of goal: SessionSnapshot, present: [SessionSnapshot.Statement], in conversation: Conversation) {
+        var obsolete: [[UInt8]: SessionSnapshot.Statement] = Dictionary(present.map { ($0.name, $0) }) { $1 }
+        let added: [SessionSnapshot.Statement] = goal.statements.filter { statement in
+            guard obsolete[statement.name] == statement else { return true }
+            obsolete[statement.name] = nil
+            return false
+        }
+        let named: [Message] =
+            obsolete.keys.map { ExtendedQuery.close(name: $0) } + added.flatMap { $0.preparation + [ExtendedQuery.describe(name: $0.name)] }
+        let unnamed: [Message] =
+            goal.unnamed.map { [Message(kind: Message.Frontend.parse, body: ByteBuffer(bytes: $0.parse)), ExtendedQuery.describe()] } ?? []
+        let groups: [[Message]] = [
+            named.isEmpty ? [] : ExtendedQuery.transaction(named, after: ExtendedQuery.timeouts),
+            unnamed.isEmpty
+                ? [ExtendedQuery.close(), ExtendedQuery.sync] : ExtendedQuery.transaction(unnamed, after: ExtendedQuery.timeouts),
+        ]
+        conversation.requests(groups) { [self] answers in
+            if let error = answers[0].error { return fail("a prepared statement could not be prepared again (SQLSTATE \(error))") }
+            guard answers[0].descriptions == added.map(\.description) else {
+                return fail("a prepared statement would have other parameters or results")
+            }
+            // Hardly any unnamed statement is used again, so the session ends only if this one is.
+            hasUnnamedStatement = goal.unnamed != nil && answers[1].descriptions.first == goal.unnamed?.description
+            verified = goal
+            restore(in: conversation)
         }
     }
 
     private func becomeReady(_ conversation: Conversation) {
         guard state != .ready else { return }
         state = .ready
+        conversation.server?.inboxLimit = ProxyLoop.readSize
         ticket?.release()
         awaitEnd(conversation)
         if let onChange { host.loop.later(onChange) }

@@ -64,6 +64,12 @@ final class Connection: Watcher {
         return bytes
     }
 
+    /// The only event that follows is the end of the TCP connection, which comes later than that of TLS. Nothing may be written any more.
+    func discardInput() {
+        tls = nil
+        sink = { _ in }
+    }
+
     private func receive() {
         let count: Int = recv(descriptor, loop.readBuffer, ProxyLoop.readSize, 0)
         guard count > 0 else {

@@ -6,7 +6,7 @@ import Glibc
 import Synchronization
 
 /// Looks up names off the event loops.
-final class Resolver: Sendable {
+package final class Resolver: Sendable {
     private struct Entry {
         var endpoints: [Endpoint]
         /// nil for an IP address.
@@ -52,7 +52,8 @@ final class Resolver: Sendable {
         }
     }
 
-    private static func addresses(of name: String) -> [IPHost] {
+    /// It blocks.
+    package static func addresses(of name: String) -> [IPHost] {
         var hints: addrinfo = addrinfo()
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var found: UnsafeMutablePointer<addrinfo>?

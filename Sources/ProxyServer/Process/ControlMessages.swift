@@ -18,7 +18,10 @@ enum ProxyOrder: Sendable, Codable {
     case lease(LeaseDeadline)
     case access([NodeName: ServerAccess])
     case role(id: Int, RoleCredentials?)
+    case slots(id: Int, SlotGrant?)
     case askActivity(id: Int, includesClients: Bool)
+    /// Answered with an `activity` that has only `tally`.
+    case askTally(id: Int, SessionTally.Question)
     /// Close the ports, and exit after the last session.
     case retire
     /// The daemon is about to stop, and another is expected: keep the ports open for it.
@@ -33,6 +36,7 @@ enum ProxyNews: Sendable, Codable {
     case hello(fingerprint: String?, ports: [PortType])
     case events([ProxyEvent: Int])
     case askRole(id: Int, RoleQuestion)
+    case askSlots(id: Int, SlotQuestion)
     case activity(id: Int, ProxyActivity)
 }
 
@@ -42,11 +46,16 @@ package struct ProxyActivity: Sendable, Codable {
     package var sessions: [BackendSessions] = []
     package var clients: [ProxiedClient] = []
     package var epoch: FencingToken = .never
+    package var tally: SessionTally?
 
     mutating func add(_ other: ProxyActivity) {
         active.merge(other.active, uniquingKeysWith: +)
         clients += other.clients
         epoch = max(epoch, other.epoch)
+        if let more = other.tally {
+            tally = tally ?? SessionTally()
+            tally?.add(more)
+        }
         for more in other.sessions {
             let index: Int? = sessions.firstIndex { $0.backend == more.backend && $0.portType == more.portType }
             if let index { sessions[index].count += more.count } else { sessions.append(more) }

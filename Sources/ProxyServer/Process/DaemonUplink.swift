@@ -1,4 +1,5 @@
 import AccessRules
+import ClusterModel
 import Dispatch
 import Synchronization
 
@@ -11,6 +12,7 @@ final class DaemonUplink: Sendable {
         var events: [ProxyEvent: Int] = [:]
         var isFlushScheduled: Bool = false
         var questions: [Int: (question: RoleQuestion, answer: @Sendable (RoleCredentials?) -> Void)] = [:]
+        var slotQuestions: [Int: @Sendable (SlotGrant?) -> Void] = [:]
         var lastQuestionID: Int = 0
     }
 
@@ -19,6 +21,8 @@ final class DaemonUplink: Sendable {
     private static let flushDelay: DispatchTimeInterval = .milliseconds(200)
     /// Limit: a question outlasts a restart of the daemon.
     private static let questionTimeout: DispatchTimeInterval = .seconds(10)
+    /// Limit: new sessions wait for the answer.
+    private static let slotTimeout: DispatchTimeInterval = .seconds(1)
 
     private let state: Mutex<State> = Mutex(State())
 
@@ -37,7 +41,7 @@ final class DaemonUplink: Sendable {
         case .closed, .joined, .parted, .held: return
         case .accepted: state.withLock { $0.events[event, default: 0] += 1 }
         case .reached: state.withLock { $0.channel }?.send(.events([event: 1]))
-        case .routingFailed, .cut, .holdEnded, .refused, .moved, .notMoved, .certificateUnusable:
+        case .routingFailed, .cut, .holdEnded, .refused, .moved, .notMoved, .queued, .certificateUnusable:
             let wasScheduled: Bool = state.withLock { state in
                 if state.events.count < Self.eventLimit || state.events[event] != nil { state.events[event, default: 0] += 1 }
                 return exchange(&state.isFlushScheduled, with: true)
@@ -62,6 +66,18 @@ final class DaemonUplink: Sendable {
         }
         DispatchQueue.global().asyncAfter(deadline: .now() + Self.questionTimeout) { self.answer(id: id, with: nil) }
     }
+
+    func askSlots(_ question: SlotQuestion, answer: @escaping @Sendable (SlotGrant?) -> Void) {
+        let id: Int = state.withLock { state in
+            state.lastQuestionID += 1
+            state.slotQuestions[state.lastQuestionID] = answer
+            state.channel?.send(.askSlots(id: state.lastQuestionID, question))
+            return state.lastQuestionID
+        }
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.slotTimeout) { self.answerSlots(id: id, with: nil) }
+    }
+
+    func answerSlots(id: Int, with grant: SlotGrant?) { state.withLock { $0.slotQuestions.removeValue(forKey: id) }?(grant) }
 
     func answer(id: Int, with credentials: RoleCredentials?) {
         state.withLock { $0.questions.removeValue(forKey: id) }?.answer(credentials)

@@ -79,10 +79,10 @@ final class ProxyLink: @unchecked Sendable {
         }
     }
 
-    func askActivity(includesClients: Bool, then: @escaping (ProxyActivity) -> Void) -> Int {
+    func askActivity(by order: (_ id: Int) -> ProxyOrder, then: @escaping (ProxyActivity) -> Void) -> Int {
         lastRequestID += 1
         activityRequests[lastRequestID] = then
-        channel.send(.askActivity(id: lastRequestID, includesClients: includesClients))
+        channel.send(order(lastRequestID))
         return lastRequestID
     }
 

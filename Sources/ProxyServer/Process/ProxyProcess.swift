@@ -126,6 +126,12 @@ package final class ProxyProcess {
             servers.merge(known) { _, new in new }
             server?.setAccess(servers)
         case .role(let id, let credentials): uplink.answer(id: id, with: credentials)
+        case .slots(let id, let grant): uplink.answerSlots(id: id, with: grant)
+        case .askTally(let id, let question):
+            server?.tally(question) { [daemon, uplink] tally in
+                uplink.flush()
+                daemon?.send(.activity(id: id, ProxyActivity(tally: tally)))
+            }
         case .askActivity(let id, let includesClients):
             uplink.flush()
             daemon?.send(.activity(id: id, server?.activity(includesClients: includesClients) ?? ProxyActivity()))
@@ -143,7 +149,7 @@ package final class ProxyProcess {
         }
         server = ProxyServer(
             settings: settings, deadline: isBeforeDeadline, suspensionTimeout: { [gate] in gate.suspensionTimeout }, roles: uplink.ask,
-            observer: uplink.note)
+            slots: uplink.askSlots, observer: uplink.note)
         configure(settings)
     }
 

@@ -14,13 +14,16 @@ package final class ProxySupervisor: @unchecked Sendable {
         /// Starts `pgbastion proxy` for a control socket.
         package var spawn: @Sendable (_ socketPath: String) -> Void
         package var lookUpRole: @Sendable (RoleQuestion) async -> RoleCredentials?
+        package var grantSlots: @Sendable (SlotQuestion) async -> SlotGrant?
         package var onEvent: @Sendable (ProxyEvent, _ count: Int) -> Void
         package var onProblem: @Sendable (BastionError) -> Void
 
         package init(
             spawn: @escaping @Sendable (String) -> Void, lookUpRole: @escaping @Sendable (RoleQuestion) async -> RoleCredentials?,
-            onEvent: @escaping @Sendable (ProxyEvent, Int) -> Void, onProblem: @escaping @Sendable (BastionError) -> Void
+            grantSlots: @escaping @Sendable (SlotQuestion) async -> SlotGrant?, onEvent: @escaping @Sendable (ProxyEvent, Int) -> Void,
+            onProblem: @escaping @Sendable (BastionError) -> Void
         ) {
+            self.grantSlots = grantSlots
             (self.spawn, self.lookUpRole, self.onEvent, self.onProblem) = (spawn, lookUpRole, onEvent, onProblem)
         }
     }
@@ -35,6 +38,7 @@ package final class ProxySupervisor: @unchecked Sendable {
 
     private static let heartbeatInterval: DispatchTimeInterval = .seconds(1)
     private static let activityTimeout: DispatchTimeInterval = .seconds(1)
+    private static let tallyTimeout: DispatchTimeInterval = .seconds(3)
     private static let respawnDelay: DispatchTimeInterval = .seconds(1)
     /// Limit: sessions that are ended get a second to close.
     private static let exitTimeout: Duration = .seconds(3)
@@ -118,6 +122,8 @@ package final class ProxySupervisor: @unchecked Sendable {
         case .activity(let id, let activity): link.answerActivity(id: id, with: activity)
         case .askRole(let id, let question):
             Task { [services] in link.channel.send(.role(id: id, await services.lookUpRole(question))) }
+        case .askSlots(let id, let question):
+            Task { [services] in link.channel.send(.slots(id: id, await services.grantSlots(question))) }
         case .events(let events):
             for (event, count) in events {
                 guard case .reached(let stage) = event else {
@@ -172,14 +178,23 @@ package final class ProxySupervisor: @unchecked Sendable {
 
     /// Events that the processes have collected are told first. A process that does not answer in time is left out.
     package func activity(includesClients: Bool = false) async -> ProxyActivity {
+        await gather(timeout: Self.activityTimeout) { .askActivity(id: $0, includesClients: includesClients) }
+    }
+
+    /// nil if no process has answered.
+    package func tally(_ question: SessionTally.Question) async -> SessionTally? {
+        await gather(timeout: Self.tallyTimeout) { .askTally(id: $0, question) }.tally
+    }
+
+    private func gather(timeout: DispatchTimeInterval, order: @escaping @Sendable (_ id: Int) -> ProxyOrder) async -> ProxyActivity {
         var total: ProxyActivity = ProxyActivity()
         let asked: [ProxyLink] = await withCheckedContinuation { continuation in queue.async { continuation.resume(returning: self.links) }
         }
         for link in asked {
             let part: ProxyActivity = await withCheckedContinuation { continuation in
                 queue.async {
-                    let id: Int = link.askActivity(includesClients: includesClients) { continuation.resume(returning: $0) }
-                    self.queue.asyncAfter(deadline: .now() + Self.activityTimeout) { link.answerActivity(id: id, with: ProxyActivity()) }
+                    let id: Int = link.askActivity(by: order) { continuation.resume(returning: $0) }
+                    self.queue.asyncAfter(deadline: .now() + timeout) { link.answerActivity(id: id, with: ProxyActivity()) }
                 }
             }
             total.add(part)

@@ -14,6 +14,9 @@ struct Message {
         static let notice: UInt8 = UInt8(ascii: "N")
         static let parameterStatus: UInt8 = UInt8(ascii: "S")
         static let dataRow: UInt8 = UInt8(ascii: "D")
+        static let parameterDescription: UInt8 = UInt8(ascii: "t")
+        static let rowDescription: UInt8 = UInt8(ascii: "T")
+        static let copyIn: UInt8 = UInt8(ascii: "G")
     }
 
     /// Type bytes that the client sends.
@@ -23,6 +26,8 @@ struct Message {
         static let bind: UInt8 = UInt8(ascii: "B")
         static let execute: UInt8 = UInt8(ascii: "E")
         static let close: UInt8 = UInt8(ascii: "C")
+        static let describe: UInt8 = UInt8(ascii: "D")
+        static let flush: UInt8 = UInt8(ascii: "H")
         static let sync: UInt8 = UInt8(ascii: "S")
         static let functionCall: UInt8 = UInt8(ascii: "F")
         static let terminate: UInt8 = UInt8(ascii: "X")
@@ -91,16 +96,10 @@ struct Message {
         return field.map { String(decoding: $0.dropFirst(), as: UTF8.self) }
     }
 
-    /// The values of a DataRow, with nil for NULL; nil if it is malformed.
-    var columns: [[UInt8]?]? {
+    /// The values of a DataRow, with nil for NULL.
+    var columns: [[UInt8]?] {
         var rest: ByteBuffer = body
-        guard let count = rest.readInteger(as: UInt16.self) else { return nil }
-        var values: [[UInt8]?] = []
-        for _ in 0..<count {
-            guard let length = rest.readInteger(as: Int32.self), length <= rest.readableBytes else { return nil }
-            values.append(length < 0 ? nil : rest.readBytes(length: Int(length)))
-        }
-        return values
+        return rest.readValues()
     }
 }
 
@@ -108,6 +107,16 @@ extension ByteBuffer {
     init(messages: [Message]) {
         self.init()
         for message in messages { writeMessage(message) }
+    }
+
+    /// A count and as many values, as in DataRow and Bind; fewer if the bytes end too soon.
+    mutating func readValues() -> [[UInt8]?] {
+        var values: [[UInt8]?] = []
+        for _ in 0..<(readInteger(as: UInt16.self) ?? 0) {
+            guard let length = readInteger(as: Int32.self), length <= readableBytes else { break }
+            values.append(length < 0 ? nil : readBytes(length: Int(length)))
+        }
+        return values
     }
 
     mutating func writeMessage(_ message: Message) {

@@ -1,3 +1,4 @@
+import AccessRules
 import NIOCore
 
 /// The last thing the proxy says to a client: a PostgreSQL `ErrorResponse` (PX6).
@@ -17,6 +18,7 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
         case protocolViolation = "08P01"
         case invalidAuthorization = "28000"
         case invalidPassword = "28P01"
+        case tooManyConnections = "53300"
     }
 
     static func noPrimary(_ reason: String) -> ProxyRefusal {
@@ -93,9 +95,19 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
     static func notAdmitted(_ message: String) -> ProxyRefusal {
         ProxyRefusal(state: .invalidAuthorization, message: message, hint: "`pgbastion hba test` shows the rule that decides.")
     }
-    static func unsupportedMethod(_ method: String) -> ProxyRefusal {
-        notAdmitted("cannot use authentication method \"\(method)\" of pg_hba.conf for this client through the proxy")
+    static func unsupportedMethod(_ method: String) -> ProxyRefusal { notAdmitted(LoginMethod.unsupported(method: method)) }
+    static func forbiddenTLS(on node: String) -> ProxyRefusal {
+        ProxyRefusal(
+            state: .invalidAuthorization, message: "server \"\(node)\" does not allow this TLS version or cipher",
+            hint: "See its ssl_min_protocol_version, ssl_max_protocol_version and ssl_ciphers.")
     }
+    /// - Parameter outcome: What became of the wait for a slot.
+    static func serverFull(_ node: String, outcome: String) -> ProxyRefusal {
+        ProxyRefusal(
+            state: .tooManyConnections, message: "sorry, too many clients already on server \"\(node)\": \(outcome)",
+            hint: "Close sessions, raise max_connections, or put PgBouncer in front of the proxy.")
+    }
+    static func doubtAfterMove(_ reason: String) -> ProxyRefusal { roleChange("the session cannot continue after a switchover: \(reason)") }
     static func wrongPassword(user: String) -> ProxyRefusal {
         ProxyRefusal(state: .invalidPassword, message: "password authentication failed for user \"\(user)\"", hint: "")
     }

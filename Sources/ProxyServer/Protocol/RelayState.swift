@@ -3,6 +3,8 @@ struct RelayState {
     /// TLS or GSSAPI encryption passes through, so no message can be seen.
     let isOpaque: Bool
     private(set) var clientSaidGoodbye: Bool = false
+    /// ReadyForQuery messages so far.
+    private(set) var answerCount: Int = 0
 
     private var client: MessageWalk = MessageWalk()
     private var server: MessageWalk = MessageWalk()
@@ -12,8 +14,7 @@ struct RelayState {
     private var unanswered: Int = 0
     /// Parts of the extended protocol were sent, and no Sync behind them.
     private var hasOpenRequest: Bool = false
-    private var lastRequest: UInt8 = 0
-    private var copyHasEnded: Bool = false
+    private var copy: CopyWatch = CopyWatch()
     private var isInTransaction: Bool = false
 
     init(isOpaque: Bool = false) { self.isOpaque = isOpaque }
@@ -25,18 +26,27 @@ struct RelayState {
     /// Every statement is answered, and no transaction is open.
     var isIdle: Bool { !isOpaque && !isInFlight && !isInTransaction && !client.isInside && !server.isInside }
 
-    mutating func noteServerBytes(_ bytes: UnsafeRawBufferPointer) {
+    mutating func noteServerBytes(_ bytes: UnsafeRawBufferPointer, statements: StatementWatcher? = nil) {
         guard !isOpaque else { return }
         var walk: MessageWalk = server
-        walk.pass(bytes) { kind, body, isLast in if isLast { noteAnswer(kind, lastByte: body.last) } }
+        walk.pass(bytes) { kind, body, isLast in
+            if kind != Message.Backend.dataRow { statements?.noteAnswer(kind: kind, piece: body, isLast: isLast) }
+            if isLast { noteAnswer(kind, lastByte: body.last) }
+        }
         server = walk
     }
 
     private mutating func noteAnswer(_ kind: UInt8, lastByte: UInt8?) {
         switch kind {
         case Message.Backend.ready:
+            // A COPY that fails before it reads anything answers the Sync that was taken for ignored.
+            if unanswered == 0 { hasOpenRequest = false }
             unanswered = max(0, unanswered - 1)
+            answerCount &+= 1
             isInTransaction = lastByte != UInt8(ascii: "I")
+            if unanswered == 0 { copy = CopyWatch() }
+        case Message.Backend.copyIn: discount(copy.noteStart())
+        case Message.Backend.error: discount(copy.noteError())
         // These come at any time, also between two statements.
         case Message.Backend.notification, Message.Backend.notice, Message.Backend.parameterStatus:
             if lastAnswer == Message.Backend.ready { return }
@@ -49,7 +59,7 @@ struct RelayState {
         guard !isOpaque else { return }
         var walk: MessageWalk = client
         walk.pass(bytes) { kind, body, isLast in
-            statements?.note(kind: kind, piece: body, isLast: isLast)
+            statements?.noteRequest(kind: kind, piece: body, isLast: isLast)
             if isLast { noteRequest(kind) }
         }
         client = walk
@@ -57,19 +67,22 @@ struct RelayState {
 
     private mutating func noteRequest(_ kind: UInt8) {
         switch kind {
-        case Message.Frontend.copyData: return
-        case Message.Frontend.copyDone, Message.Frontend.copyFail:
-            copyHasEnded = true
-            return
+        // The server answers neither, in any state.
+        case Message.Frontend.copyData, Message.Frontend.flush: break
+        case Message.Frontend.copyDone, Message.Frontend.copyFail: discount(copy.noteEnd())
         case Message.Frontend.terminate: clientSaidGoodbye = true
         case Message.Frontend.query, Message.Frontend.sync, Message.Frontend.functionCall:
-            // The server passes over a Sync that it gets during COPY; the one behind the data takes its place.
-            let replaces: Bool = kind == Message.Frontend.sync && copyHasEnded && lastRequest == kind && unanswered > 0
-            if !replaces { unanswered += 1 }
-            lastRequest = kind
+            unanswered += 1
             hasOpenRequest = false
-        default: hasOpenRequest = true
+            if kind == Message.Frontend.sync { copy.noteSync() } else { copy.noteCommand(isExtended: false) }
+        default:
+            hasOpenRequest = true
+            if kind == Message.Frontend.execute { copy.noteCommand(isExtended: true) }
         }
-        copyHasEnded = false
+    }
+
+    private mutating func discount(_ ignored: CopyWatch.Ignored) {
+        unanswered = max(0, unanswered - ignored.syncs)
+        if ignored.reopensRequest { hasOpenRequest = true }
     }
 }

@@ -33,6 +33,25 @@ struct StartupMessage {
         replication = Self.replication(name("replication"))
     }
 
+    /// Names with a dot among the parameters, and in `options`.
+    var customSettings: [SettingName] {
+        let strings: [ByteBufferView] = packet.readableBytesView.dropFirst(8).split(separator: 0, omittingEmptySubsequences: false)
+        return stride(from: 0, to: strings.count - 1, by: 2).flatMap { index -> [SettingName] in
+            guard strings[index].elementsEqual("options".utf8) else { return [Array(strings[index])] }
+            return strings[index + 1].split(separator: 32).map { word in
+                let name: ByteBufferView = word.prefix { $0 != UInt8(ascii: "=") }.dropFirst(word.first == UInt8(ascii: "-") ? 2 : 0)
+                return name.map { $0 == UInt8(ascii: "-") ? UInt8(ascii: "_") : $0 }
+            }
+        }.filter { $0.contains(UInt8(ascii: ".")) }
+    }
+
+    /// A later parameter wins over an earlier one, and over `options`.
+    func packet(adding settings: [SettingName: [UInt8]]) -> ByteBuffer {
+        guard !settings.isEmpty, let version = packet.getInteger(at: packet.readerIndex + 4, as: UInt32.self) else { return packet }
+        let added: [UInt8] = settings.flatMap { $0.key + [0] + $0.value + [0] }
+        return StartupPacket.encode(code: version, body: packet.readableBytesView.dropFirst(8).dropLast() + added + [0])
+    }
+
     /// A value that is neither "database" nor a Boolean is refused by the server.
     private static func replication(_ value: String) -> Replication {
         if value == "database" { return .logical }

@@ -12,6 +12,8 @@ package enum StartupPacket: Sendable, Hashable {
     case gssRequest
     /// Carries a process id and a secret that only the right server knows.
     case cancel
+    /// Not PostgreSQL's: a `TunnelRequest` of another node's proxy.
+    case tunnel
 
     package enum Parsed: Sendable, Hashable {
         /// More bytes are needed.
@@ -32,6 +34,7 @@ package enum StartupPacket: Sendable, Hashable {
     static let cancelCode: UInt32 = 80_877_102
     static let sslCode: UInt32 = 80_877_103
     private static let gssCode: UInt32 = 80_877_104
+    static let tunnelCode: UInt32 = 80_877_500
     /// 16 bytes; PostgreSQL 18 may use a key of up to 256 bytes.
     private static let cancelLengths = 16...268
 
@@ -61,6 +64,7 @@ package enum StartupPacket: Sendable, Hashable {
         if code == cancelCode { return cancelLengths.contains(length) ? .cancel : nil }
         if code == sslCode { return length == encryptionRequestLength ? .sslRequest : nil }
         if code == gssCode { return length == encryptionRequestLength ? .gssRequest : nil }
+        if code == tunnelCode { return .tunnel }
         return code >> 16 == 3 ? .session : nil
     }
 }

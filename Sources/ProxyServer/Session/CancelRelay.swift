@@ -7,6 +7,15 @@ enum CancelRelay {
     /// - Parameter then: Called when every server has closed its connection, as it does after acting. A client waits for that before
     ///   its next statement, which the request could otherwise hit.
     static func send(key: [UInt8], port: PortType, host: LoopSessions, then: @escaping () -> Void) {
+        guard let owner = host.board.owner(ofCancelKey: key) else { return sendToServers(key: key, port: port, host: host, then: then) }
+        let done: @Sendable (Bool) -> Void = host.loop.callback { _ in then() }
+        owner.loop.execute {
+            guard let session = owner.allSessions.first(where: { $0.cancelKeys.original == key }) else { return done(true) }
+            DeferredCancel(session: session) { done(true) }.advance()
+        }
+    }
+
+    static func sendToServers(key: [UInt8], port: PortType, host: LoopSessions, then: @escaping () -> Void) {
         let request: ByteBuffer = StartupPacket.encode(code: StartupPacket.cancelCode, body: host.board.currentCancelKey(for: key))
         let backends: [RoutingTable.Backend] = host.board.serversToCancel(port)
         var remaining: Int = backends.count

@@ -8,6 +8,8 @@ struct ClientHandshake {
         case session(StartupMessage)
         /// The process ID and the secret.
         case cancel([UInt8])
+        /// The body of a `TunnelRequest`.
+        case tunnel([UInt8])
         /// Encryption is left to the server. The client's bytes stay in its inbox.
         ///
         /// - Parameter isDirect: The client has begun TLS without asking, and can be told nothing.
@@ -28,7 +30,7 @@ struct ClientHandshake {
     }
 
     /// - Returns: nil while more bytes are needed.
-    mutating func advance(_ client: Connection, encryption: ClientEncryption) throws(ProxyRefusal) -> Request? {
+    mutating func advance(_ client: Connection, encryption choose: (IPHost) -> ClientEncryption) throws(ProxyRefusal) -> Request? {
         guard try readProxyHeader(client) else { return nil }
         while !client.isHandshaking {
             switch StartupPacket.parse(client.inbox) {
@@ -36,7 +38,9 @@ struct ClientHandshake {
             case .malformed(let why): throw .malformed(why)
             case .complete(.session, let length): return .session(try StartupMessage(packet: client.consume(length)))
             case .complete(.cancel, let length): return .cancel(Array(client.consume(length).readableBytesView.dropFirst(8)))
+            case .complete(.tunnel, let length): return .tunnel(Array(client.consume(length).readableBytesView.dropFirst(8)))
             case .complete(let kind, let length):
+                let encryption: ClientEncryption = choose(address.host)
                 encryptionRequests += 1
                 guard client.tls == nil, encryptionRequests <= Self.requestLimit else { throw .malformed("encryption was requested again") }
                 if case .passThrough = encryption { return .passThrough(isDirect: false) }
@@ -51,7 +55,7 @@ struct ClientHandshake {
                 try startTLS(client, context: context)
             case .encrypted:
                 guard client.tls == nil else { throw .malformed("TLS was started twice") }
-                guard case .terminate(let context) = encryption else {
+                guard case .terminate(let context) = choose(address.host) else {
                     // The server answers only a whole record.
                     let length: UInt16? = client.inbox.getInteger(at: client.inbox.readerIndex + 3)
                     return length.map { client.inbox.readableBytes >= 5 + Int($0) } == true ? .passThrough(isDirect: true) : nil

@@ -8,6 +8,8 @@ struct SessionSurroundings: Sendable {
     let board: RouteBoard
     let roles: RoleDirectory
     let resolver: Resolver
+    let slots: SlotQueue
+    let settingNames: KnownSettingNames = KnownSettingNames()
     /// PX9: whether this node's primary may still be heard.
     let deadline: @Sendable () -> Bool
     /// For how long its bytes are held after that (LE13).
@@ -27,6 +29,8 @@ final class LoopSessions: @unchecked Sendable {
     let load: Atomic<Int> = Atomic(0)
     var acceptors: [Acceptor] = []
     var serverTimeouts: ServerTimeouts = ServerTimeouts()
+    var surveys: SurveyCache = SurveyCache()
+    private(set) lazy var census: SessionCensus = SessionCensus(host: self)
 
     private var sessions: [ObjectIdentifier: Session] = [:]
     private var liveness: LoopTimer?
@@ -38,6 +42,8 @@ final class LoopSessions: @unchecked Sendable {
         board = surroundings.board
         moves = MoveQueue(loop: loop)
     }
+
+    var allSessions: some Collection<Session> { sessions.values }
 
     func note(_ event: ProxyEvent) {
         board.note(event)

@@ -12,6 +12,8 @@ final class ServerAttempt {
     private var dialer: ServerDialer?
     private var login: Login?
     private var isCanceled: Bool = false
+    /// Set for a session that passes through and needs its stand-in address.
+    private var tunnel: (port: Int, packet: ByteBuffer)?
 
     init(session: Session, target: RouteBoard.Target) {
         self.session = session
@@ -23,20 +25,44 @@ final class ServerAttempt {
     private var node: NodeName { target.backend.node }
 
     func start() {
-        // The server's `authentication_timeout` runs neither while it is suspended nor while the proxy itself asks for the password.
-        let timeout = session.settings.startupTimeout
-        session.startTimer(timeout) { [self] in
-            let seconds = timeout.components.seconds
-            session.refuse(dialer == nil ? .loginTimedOut(after: seconds) : .noAnswer(from: node.rawValue, after: seconds))
-        }
+        guard host.board.policy.allows(client.tls, on: node) else { return session.refuse(.forbiddenTLS(on: node.rawValue)) }
+        startLoginTimer()
         host.surroundings.resolver.resolve(target.backend, on: host.loop) { [self] endpoints in
             guard !isCanceled else { return }
             guard let first = endpoints.first else { return session.connectFailed() }
             admit(at: first) { [self] rule, serverRule in
                 guard !isCanceled else { return }
                 if let rule, serverRule?.method == "trust", session.passedCheck == nil { return checkPassword(rule: rule) }
-                dial(endpoints, rule: rule, serverRule: serverRule)
+                awaitSlot { [self] in dial(endpoints, rule: rule, serverRule: serverRule) }
             }
+        }
+    }
+
+    private func startLoginTimer() {
+        // The server's `authentication_timeout` runs neither while it is suspended nor while the proxy itself asks for the password.
+        let timeout = session.settings.startupTimeout
+        session.startTimer(timeout) { [self] in
+            let seconds = timeout.components.seconds
+            session.refuse(dialer == nil ? .loginTimedOut(after: seconds) : .noAnswer(from: node.rawValue, after: seconds))
+        }
+    }
+
+    /// PX17. WAL senders have slots of their own.
+    private func awaitSlot(then: @escaping () -> Void) {
+        let isWALSender: Bool = session.startup.map { $0.replication != .none } ?? false
+        guard let options = session.settings.queue, !isWALSender else { return then() }
+        let claim: SlotClaim = SlotClaim(server: node, host: host)
+        var hasWaited: Bool = false
+        session.slot = claim
+        let onWait: () -> Void = { [session] in
+            hasWaited = true
+            session.timer?.cancel()
+            session.endHold(resumed: true)
+        }
+        claim.acquire(user: session.startup?.user, options: options, onWait: onWait) { [self] refusal in
+            if let refusal { return session.refuse(refusal) }
+            if hasWaited { startLoginTimer() }
+            then()
         }
     }
 
@@ -76,13 +102,17 @@ final class ServerAttempt {
         let admission: Admission = Admission(access: access, node: node, server: endpoint, surroundings: host.surroundings, loop: host.loop)
         guard let startup = session.startup else {
             guard target.enforcesAccess else { return }
-            if admission.admitsUninspected(client: session.address) { return then(nil, nil) }
-            let reason: String = "cannot apply pg_hba.conf to host \"\(session.address)\" while TLS passes through the proxy"
-            return reject(nil, .notAdmitted(reason))
+            guard let path = admission.access.uninspectedPath(of: session.address) else {
+                return reject(nil, .notAdmitted(ProxyAccess.uninspectedRefusal(of: session.address)))
+            }
+            if case .tunnel(let entrance, _) = path {
+                let request: TunnelRequest = TunnelRequest(client: admission.access.addressAtServer(of: session.address), server: endpoint)
+                tunnel = (entrance.port, request.packet(key: entrance.key))
+            }
+            return then(nil, nil)
         }
         admission.decide(startup, from: session.address, isEncrypted: client.tls != nil) { [self] outcome in
             switch outcome {
-            case .admitted(let rule, _) where LoginMethod(rule) == .impossible: reject(startup, .unsupportedMethod(rule.method))
             case .admitted(let rule, let serverRule): if target.enforcesAccess { then(rule, serverRule) }
             case .refused(let message): reject(startup, .notAdmitted(message))
             case .unknown(let refusal): enforce(refusal)
@@ -102,7 +132,11 @@ final class ServerAttempt {
 
     private func dial(_ endpoints: [Endpoint], rule: AccessRule?, serverRule: AccessRule?) {
         let packet: ByteBuffer = session.startup?.packet ?? client.inbox
-        dialer = ServerDialer(endpoints: endpoints, firstPacket: packet, usesTLS: client.tls != nil, host: host) { [self] outcome in
+        var first: ByteBuffer = packet
+        if let tunnel { first = ByteBuffer(bytes: Array(tunnel.packet.readableBytesView) + packet.readableBytesView) }
+        let targets: [Endpoint] = tunnel.map { tunnel in endpoints.map { Endpoint(host: $0.host, port: tunnel.port) } } ?? endpoints
+        dialer = ServerDialer(endpoints: targets, firstPacket: first, usesTLS: client.tls != nil, isTunnel: tunnel != nil, host: host) {
+            [self] outcome in
             dialer = nil
             switch outcome {
             case .unreachable: session.connectFailed()
@@ -146,7 +180,9 @@ final class ServerAttempt {
 
     private func logIn(on server: Connection, startup: StartupMessage, rule: AccessRule?, serverRule: AccessRule?) {
         let policy: SessionPolicy = host.board.policy
-        let moves: Bool = policy.settings.movesSessions && session.port == .primary && startup.replication == .none
+        let moves: Bool =
+            policy.settings.moves(user: startup.user, database: startup.database) && session.port == .primary
+            && startup.replication == .none
         let request: Login.Request = Login.Request(
             startup: startup, node: node, rule: rule, serverRule: serverRule, passed: session.passedCheck, keepsKeys: moves,
             isServerTrusted: { [node] in policy.trusts(server, as: node) })
@@ -157,10 +193,13 @@ final class ServerAttempt {
             onReady: { [self] result in
                 login = nil
                 session.cancelKeys = (result.cancelKey, result.cancelKey)
-                if moves {
-                    let identity: Successor.Identity = .init(
-                        startup: startup, address: session.address, saved: result.saved, usesTLS: client.tls != nil)
-                    session.move = SessionMove(session: session, identity: identity, switchover: host.board.verdict(target).switchover?.id)
+                session.hasUnrepeatableLogin = moves && !result.saved.isRepeatable
+                if moves, result.saved.isRepeatable {
+                    let identity: SuccessorLogin.Identity = .init(
+                        startup: startup, address: session.address, saved: result.saved, tls: client.tls)
+                    session.move = SessionMove(
+                        session: session, identity: identity, reported: result.reported,
+                        switchover: host.board.verdict(target).switchover?.id)
                 }
                 session.beginRelay()
             })

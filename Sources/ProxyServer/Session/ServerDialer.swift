@@ -1,3 +1,4 @@
+import AccessRules
 import Glibc
 import NIOCore
 import Secrecy
@@ -17,14 +18,21 @@ final class ServerDialer {
     private let firstPacket: ByteBuffer
     private let host: LoopSessions
     private let usesTLS: Bool
+    private let isTunnel: Bool
     private var untried: ArraySlice<Endpoint>
     private var completion: ((Outcome) -> Void)?
     private var connection: Connection?
     private var timer: LoopTimer?
     private var hasSentPacket: Bool = false
 
-    /// - Parameter completion: Called once and later, unless the dialer is canceled.
-    init(endpoints: [Endpoint], firstPacket: ByteBuffer, usesTLS: Bool, host: LoopSessions, completion: @escaping (Outcome) -> Void) {
+    /// - Parameters:
+    ///   - isTunnel: The endpoints are those of a proxy, which may be this one.
+    ///   - completion: Called once and later, unless the dialer is canceled.
+    init(
+        endpoints: [Endpoint], firstPacket: ByteBuffer, usesTLS: Bool, isTunnel: Bool = false, host: LoopSessions,
+        completion: @escaping (Outcome) -> Void
+    ) {
+        self.isTunnel = isTunnel
         untried = endpoints[...]
         self.firstPacket = firstPacket
         self.usesTLS = usesTLS
@@ -53,7 +61,7 @@ final class ServerDialer {
     private func tryNext() {
         closeConnection()
         guard completion != nil, let endpoint = untried.popFirst() else { return finish(.unreachable) }
-        guard !host.board.isOwnPort(endpoint) else { return finish(.ownPort) }
+        guard isTunnel || !host.board.isOwnPort(endpoint) else { return finish(.ownPort) }
         guard let connection = Connection(to: endpoint, loop: host.loop) else { return tryNext() }
         self.connection = connection
         connection.onEvent = handle
@@ -91,11 +99,12 @@ final class ServerDialer {
 
 extension Connection {
     /// Begins to connect; what is written meanwhile waits in the backlog. nil if that has failed already.
-    convenience init?(to endpoint: Endpoint, loop: ProxyLoop) {
+    convenience init?(to endpoint: Endpoint, from source: IPHost? = nil, loop: ProxyLoop) {
         let descriptor: Int32 = endpoint.makeSocket()
         guard descriptor >= 0 else { return nil }
         SocketOptions.disableNagle(descriptor)
-        guard endpoint.withSocketAddress({ connect(descriptor, $0, $1) == 0 || errno == EINPROGRESS }) else {
+        let isBound: Bool = source.map { Endpoint(host: $0, port: 0).withSocketAddress { bind(descriptor, $0, $1) == 0 } } ?? true
+        guard isBound, endpoint.withSocketAddress({ connect(descriptor, $0, $1) == 0 || errno == EINPROGRESS }) else {
             Glibc.close(descriptor)
             return nil
         }

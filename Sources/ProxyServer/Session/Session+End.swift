@@ -48,7 +48,8 @@ extension Session {
     private func leave() -> Bool {
         guard phase != .ended else { return false }
         phase = .ended
-        if let obstacle = move?.obstacle, isPaused { host.note(.notMoved(reason: obstacle)) }
+        passage.take()?.finish(relay.clientSaidGoodbye || client.hasInputEnded ? .unaffected : .endedBySwitchover)
+        tunnel.take()?.close()
         move?.reset()
         if cancelKeys.original != cancelKeys.current { board.setCurrentCancelKey(nil, for: cancelKeys.original) }
         leaveServer()
@@ -66,6 +67,7 @@ extension Session {
     }
 
     func closeServer(resets: Bool = false) {
+        slot.take()?.release()
         guard let left = server.take(), let target else { return }
         left.close(resets: resets)
         host.note(.parted(port, backend: target.backend.node))
@@ -103,6 +105,11 @@ extension Session {
             client.write(ByteBuffer(messages: [error]))
             finish(with: nil)
         }
+    }
+
+    func readingFailed(_ failure: Conversation.Failure) {
+        guard let refusal = passage?.refusal else { return conversationFailed(failure) }
+        cut(.epoch, refusal)
     }
 
     var lost: ProxyRefusal { asOutcome(.serverLost(target?.backend.node.rawValue ?? "")) }

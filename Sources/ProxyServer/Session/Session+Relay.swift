@@ -29,6 +29,7 @@ extension Session {
     func beginRelay() {
         guard let server else { return }
         phase = .relaying
+        slot?.noteLoggedIn()
         server.sink = serverRead
         (client.isThrottled, server.isThrottled) = (server.hasBacklog, client.hasBacklog)
         if server.inbox.readableBytes > 0 { server.consume().withUnsafeReadableBytes(serverRead) }
@@ -46,7 +47,17 @@ extension Session {
             return judgeRelay()
         }
         guard let server else { return }
-        relay.noteClientBytes(bytes, statements: move?.statements)
+        if let statements = move?.statements {
+            let before: RelayState = relay
+            relay.noteClientBytes(bytes, statements: statements)
+            if let doubt = statements.doubt {
+                relay = before
+                host.note(.notMoved(reason: doubt))
+                return cut(.epoch, .doubtAfterMove(doubt))
+            }
+        } else {
+            relay.noteClientBytes(bytes)
+        }
         server.write(bytes)
         if server.hasBacklog { client.isThrottled = true }
     }
@@ -62,10 +73,19 @@ extension Session {
 
     private func serverRead(_ bytes: UnsafeRawBufferPointer) {
         guard mayHearServer() else { return holdUntilLease(bytes) }
-        relay.noteServerBytes(bytes)
+        if let passage, relay.mayExplain, !relay.isInFlight, Self.isShutdown(bytes), let refusal = passage.refusal {
+            return cut(.epoch, refusal)
+        }
+        relay.noteServerBytes(bytes, statements: move?.statements)
         client.write(bytes)
         if client.hasBacklog { server?.isThrottled = true }
         if actsWhenIdle, relay.isIdle { judgeRelay() }
+    }
+
+    private static func isShutdown(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        guard bytes.first == Message.Backend.error, case .complete(let error) = Message.parse(ByteBuffer(bytes: bytes), limit: bytes.count)
+        else { return false }
+        return error.errorField("C") == ProxyRefusal.SQLState.adminShutdown.rawValue
     }
 
     /// PX9: what a frozen machine still holds after its lease is never heard.
@@ -110,9 +130,10 @@ extension Session {
         guard phase == .login || phase == .relaying, let target else { return }
         let verdict: RouteBoard.Verdict = board.verdict(target)
         (revision, isOwnPrimary) = (verdict.revision, verdict.isOwnPrimary)
-        actsWhenIdle = verdict.isDrained || verdict.fate == .waits || (move != nil && verdict.switchover != nil)
+        updatePassage(verdict: verdict)
+        actsWhenIdle = verdict.isDrained || verdict.fate == .waits || (move != nil && passage != nil)
         if let move, move.isParked { return judgeParked(move, verdict: verdict) }
-        if case .goes(let reason, let why) = verdict.fate { return cut(reason, .roleChange(why)) }
+        if case .goes(let reason, let why) = verdict.fate { return cut(reason, passage?.refusal ?? .roleChange(why)) }
         guard phase == .relaying, move?.reading == nil, let server else { return }
         guard !server.hasInputEnded else { return passClient() }
         if verdict.isDrained, relay.isIdle { return cut(.drain, .draining("server \"\(target.backend.node)\" is drained")) }
@@ -127,6 +148,10 @@ extension Session {
             }
         } else {
             move?.reset()
+            if relay.isIdle, let forecast = passage?.forecast.take() {
+                client.sink = nil
+                return forecast(server)
+            }
         }
         if isPaused { client.sink = nil } else { passClient() }
     }
@@ -136,11 +161,30 @@ extension Session {
         // Nobody can tell when a stream of replication or an opaque session is between transactions.
         guard target?.asPrimary == true, startup?.replication == StartupMessage.Replication.none else { return false }
         guard server?.hasInputEnded != true else { return false }
-        if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.reading != nil)) }
+        if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.isBusyOnServer == true)) }
         return phase == .relaying && move?.isPreparing == true
     }
 
     // MARK: moving (PX15)
+
+    private func updatePassage(verdict: RouteBoard.Verdict) {
+        guard phase == .relaying else { return }
+        if verdict.switchover != nil || verdict.holdingSwitchover != nil {
+            passage = passage ?? SwitchoverPassage(session: self)
+            if let id = verdict.holdingSwitchover { passage?.heldBy = id }
+        } else if let passage, verdict.fate == .stays, server != nil {
+            passage.heldBy = nil
+            if passage.forecast == nil, move?.reading == nil { self.passage.take()?.finish(.unaffected) }
+        }
+    }
+
+    /// - Parameter forecast: nil gives up the wait.
+    func forecastWhenIdle(_ forecast: ((_ server: Connection) -> Void)?) {
+        guard phase == .relaying else { return }
+        passage = passage ?? SwitchoverPassage(session: self)
+        passage?.forecast = forecast
+        judgeRelay()
+    }
 
     private func leaveParkedServer() {
         closeServer()
@@ -151,13 +195,10 @@ extension Session {
     private func judgeParked(_ move: SessionMove, verdict: RouteBoard.Verdict) {
         if server != nil {
             if case .goes = verdict.fate { return leaveParkedServer() }
-            // The shutdown waits for every server process to exit, so this one begins now.
-            if verdict.fate == .waits, move.isSuccessorReady {
-                server?.write(ByteBuffer(messages: [Message(kind: Message.Frontend.terminate)]))
-                return leaveParkedServer()
-            }
+            if verdict.fate == .waits, move.isSuccessorReady, let server { move.terminate(server) }
             guard verdict.fate == .stays else { return }
             // The switchover was undone before the primary stopped.
+            guard !move.hasTerminatedServer else { return leaveParkedServer() }
             move.reset()
             return beginRelay()
         }
@@ -173,9 +214,10 @@ extension Session {
         }
         if let target { board.release(target, port: port, client: address) }
         join(server, target: next)
-        cancelKeys.current = successor.cancelKey
-        board.setCurrentCancelKey(successor.cancelKey, for: cancelKeys.original)
-        host.note(.moved)
+        cancelKeys.current = successor.login?.cancelKey ?? []
+        board.setCurrentCancelKey(cancelKeys.current, for: cancelKeys.original)
+        passage.take()?.finish(.moved)
+        if let announcement = move?.noteHandOver(to: successor) { client.write(ByteBuffer(messages: [announcement])) }
         move?.reset()
         // No lease is asked for the old server's sake.
         isOwnPrimary = false
@@ -183,7 +225,7 @@ extension Session {
     }
 
     func moveFailed(_ reason: String) {
-        host.note(.notMoved(reason: reason))
+        passage?.failure = reason
         cut(.epoch, .notMoved(reason))
     }
 }

@@ -44,6 +44,12 @@ final class Session {
     /// The key of BackendKeyData that the client has, and the one of its present server process.
     var cancelKeys: (original: [UInt8], current: [UInt8]) = ([], [])
     var move: SessionMove?
+    var hasUnrepeatableLogin: Bool = false
+    /// Set during a switchover or a forecast of one.
+    var passage: SwitchoverPassage?
+    var slot: SlotClaim?
+    /// Set if the client is another node's proxy.
+    var tunnel: Tunnel?
 
     /// PX7: servers that could not be reached for this session.
     private var failed: Set<NodeName> = []
@@ -80,6 +86,7 @@ final class Session {
     }
 
     private func handleClient(_ event: Connection.Event) {
+        if let tunnel, event != .outputFailed, !client.isBroken { return tunnel.handlePeer(event) }
         switch (event, phase) {
         case (.input, .startup): readStartup()
         case (.input, .login): attempt?.advance()
@@ -103,7 +110,7 @@ final class Session {
 
     private func readStartup() {
         do throws(ProxyRefusal) {
-            request = try handshake.advance(client, encryption: owedRefusal == nil ? board.encryption : .decline)
+            request = try handshake.advance(client) { [board, owedRefusal] in owedRefusal == nil ? board.encryption(for: $0) : .decline }
         } catch {
             return finish(with: error)
         }
@@ -112,6 +119,11 @@ final class Session {
         if case .cancel(let key) = request {
             (phase, self.request) = (.connecting, nil)
             return CancelRelay.send(key: key, port: port, host: host) { self.finish(with: nil) }
+        }
+        if case .tunnel(let body) = request {
+            (phase, self.request) = (.connecting, nil)
+            tunnel = Tunnel(request: body, peer: client, host: host) { self.finish(with: nil, patiently: true) }
+            return tunnel == nil ? close() : ()
         }
         if let owedRefusal { return refuse(owedRefusal) }
         if board.clients > settings.maxSessions { return refuse(.tooMany(settings.maxSessions)) }
@@ -145,7 +157,7 @@ final class Session {
     func route() {
         leaveServer()
         // The table that has ended a wait may be the first to say that TLS ends here.
-        if case .passThrough = request, phase == .holding, case .terminate = board.encryption { return beginAnew() }
+        if case .passThrough = request, phase == .holding, case .terminate = board.encryption(for: address) { return beginAnew() }
         switch board.route(port, client: address, excluding: failed) {
         case .to(let target):
             phase = .connecting

@@ -1,156 +1,206 @@
-/// Finds in SQL text the custom settings that it may change, such as `app.tenant`. PostgreSQL lists them nowhere (decision 0053).
+/// Makes the `SQLFindings` of one text, which may arrive in pieces.
 ///
-/// It looks inside strings and comments too, because of `DO` blocks and `EXECUTE`. A name found by mistake is harmless: the server is
-/// asked whether it has a value.
-struct SettingScanner {
-    /// Limit: a session with more names does not move.
-    private static let nameLimit: Int = 256
+/// Strings are data, except in a `DO` statement and in the body of a function, where each may be executed.
+struct SQLScanner {
+    enum Source {
+        case statement
+        /// With parameters, as in a Parse message.
+        case preparedStatement
+        /// The body of a function or of a `DO` statement.
+        case code
+        /// A string in code. It may continue elsewhere, which a `%` at its end stands for.
+        case dynamic(isBeginning: Bool)
+    }
 
-    private(set) var names: Set<String> = []
-    /// Why the session's state cannot be known.
-    private(set) var obstacle: String?
+    /// Limit: tokens that one step looks ahead, and how deep strings nest.
+    private static let reach: Int = 512
+    private static let depthLimit: Int = 4
+    /// Limit: bytes that are read between two examinations.
+    private static let pieceSize: Int = 16_384
 
-    mutating func scan(_ text: [UInt8]) {
-        for index in text.indices where obstacle == nil {
-            let letter: UInt8 = text[index] | 0x20
-            guard letter == UInt8(ascii: "s") || letter == UInt8(ascii: "l"), index == 0 || !Cursor.isWordByte(text[index - 1]) else {
-                continue
+    private let source: Source
+    private let depth: Int
+    private var lexer: SQLLexer
+    private var findings: SQLFindings = SQLFindings()
+    private var next: Int = 0
+    private var isInDoStatement: Bool = false
+
+    init(source: Source, escapesEverywhere: Bool = false, depth: Int = 0) {
+        self.source = source
+        self.depth = depth
+        let isCode: Bool =
+            switch source {
+            case .statement, .preparedStatement: false
+            case .code, .dynamic: true
             }
-            var cursor: Cursor = Cursor(text: text, index: index)
-            if cursor.take(word: "set") {
-                let before: UInt8? = text[..<index].suffix(64).last { $0 > 32 }
-                scanSet(&cursor, beginsString: before.map("'$;".utf8.contains) ?? false)
-            } else if cursor.take(word: "set_config") {
-                scanSetConfig(&cursor)
-            } else if cursor.take(word: "setseed"), cursor.take("(") {
-                obstacle = "it has called setseed"
-            } else if cursor.take(word: "load"), cursor.take("'") {
-                obstacle = "it has loaded a library"
-            }
+        lexer = SQLLexer(isCode: isCode, escapesEverywhere: escapesEverywhere)
+    }
+
+    static func findings(of text: [UInt8], source: Source, depth: Int = 0) -> SQLFindings {
+        var scanner: SQLScanner = SQLScanner(source: source, depth: depth)
+        text.withUnsafeBytes { scanner.read($0) }
+        return scanner.finish()
+    }
+
+    mutating func read(_ bytes: UnsafeRawBufferPointer) {
+        for offset in stride(from: 0, to: bytes.count, by: Self.pieceSize) {
+            lexer.read(UnsafeRawBufferPointer(rebasing: bytes[offset..<min(bytes.count, offset + Self.pieceSize)]))
+            guard lexer.tokens.count > 2 * Self.reach else { continue }
+            examine(upTo: lexer.tokens.count - Self.reach)
+            lexer.removeFirst(next - 1)
+            next = 1
         }
     }
 
-    private mutating func scanSet(_ cursor: inout Cursor, beginsString: Bool) {
-        let isLocal: Bool = cursor.take(scope: "local")
-        _ = cursor.take(scope: "session")
-        let name: String = cursor.takeName()
-        let isComputed: Bool = beginsString && (cursor.take("%") || (cursor.takeQuotes() && cursor.take("|")))
-        if !isComputed { note(name) } else if !isLocal { noteComputedName() }
+    mutating func finish() -> SQLFindings {
+        lexer.finish()
+        examine(upTo: lexer.tokens.count)
+        return findings
     }
 
-    private mutating func scanSetConfig(_ cursor: inout Cursor) {
-        _ = cursor.take("\"")
-        guard cursor.take("(") else { return }
-        var arguments: Cursor = cursor
-        if cursor.takeQuotes() {
-            let name: String = cursor.takeName()
-            let isClosed: Bool = cursor.takeQuotes()
-            if cursor.take(":"), cursor.take(":") { _ = cursor.takeName() }
-            if isClosed, cursor.take(",") { return note(name) }
+    private var isCode: Bool {
+        switch source {
+        case .statement, .preparedStatement: false
+        case .code, .dynamic: true
         }
-        if !arguments.lastArgumentIsTrue() { noteComputedName() }
     }
 
-    private mutating func note(_ name: String) {
-        if name == "seed" { obstacle = "it has set the random seed" }
-        guard name.contains("."), name.first?.isNumber == false else { return }
-        names.insert(name)
-        if names.count > Self.nameLimit { obstacle = "it may have more than \(Self.nameLimit) custom settings" }
-    }
-
-    private mutating func noteComputedName() { obstacle = "it may have changed a setting whose name is computed" }
-}
-
-/// A position in SQL text. Each `take` first skips white space and comments.
-private struct Cursor {
-    static let quote: UInt8 = UInt8(ascii: "'")
-    /// Limit: how far one step looks, so that no text takes quadratic time.
-    private static let reach: Int = 1_024
-
-    let text: [UInt8]
-    var index: Int
-    private let end: Int
-
-    init(text: [UInt8], index: Int) {
-        self.text = text
-        self.index = index
-        end = min(text.count, index + Cursor.reach)
-    }
-
-    static func isWordByte(_ byte: UInt8) -> Bool {
-        (97...122).contains(byte | 0x20) || (48...57).contains(byte) || byte == UInt8(ascii: "_") || byte >= 128
-    }
-
-    private func byte(ahead: Int = 0) -> UInt8 { index + ahead < end ? text[index + ahead] : 0 }
-    private func isAt(_ pair: String) -> Bool { pair.utf8.elementsEqual([byte(), byte(ahead: 1)]) }
-
-    private mutating func skipSpace() {
-        while index < end {
-            if byte() == UInt8(ascii: "-"), isAt("--") {
-                while index < end, byte() != 10 { index += 1 }
-            } else if byte() == UInt8(ascii: "/"), isAt("/*") {
-                while index < end, !isAt("*/") { index += 1 }
-                index += 2
-            } else if byte() <= 32 {
-                index += 1
-            } else {
-                return
+    private mutating func examine(upTo end: Int) {
+        while next < end {
+            let index: Int = next
+            next += 1
+            if beginsStatement(at: index) { examineStatement(at: index) }
+            switch lexer.tokens[index].kind {
+            case .word, .quotedName: if isSymbol("(", at: index + 1) { examineCall(at: index) }
+            case .string: examineString(at: index)
+            case .parameter, .symbol: break
             }
+            if isCode, isWord("execute", at: index) { findings.runsDynamicSQL = true }
         }
     }
 
-    mutating func take(_ symbol: Unicode.Scalar) -> Bool {
-        skipSpace()
-        guard byte() == UInt8(ascii: symbol) else { return false }
-        index += 1
-        return true
+    // MARK: Statements
+
+    private func beginsStatement(at index: Int) -> Bool {
+        guard lexer.tokens[index].kind == .word else { return false }
+        guard index > 0 else { if case .dynamic(let isBeginning) = source { return isBeginning } else { return true } }
+        return isSymbol(";", at: index - 1) || (isCode && ["begin", "then", "else", "loop"].contains { isWord($0, at: index - 1) })
     }
 
-    mutating func take(word: String) -> Bool {
-        skipSpace()
-        let matches: Bool = word.utf8.enumerated().allSatisfy { byte(ahead: $0) | 0x20 == $1 | 0x20 }
-        guard matches, !Cursor.isWordByte(byte(ahead: word.utf8.count)) else { return false }
-        index += word.utf8.count
-        return true
+    private mutating func examineStatement(at index: Int) {
+        findings.statementCount += 1
+        isInDoStatement = isWord("do", at: index)
+        if isWord("prepare", at: index) { findings.prepares = true }
+        if isWord("load", at: index), token(at: index + 1)?.kind == .string { findings.obstacle = .library }
+        if isWord("show", at: index) { examineName(at: index + 1, isRead: true, isLocal: false) }
+        guard isWord("set", at: index) || isWord("reset", at: index) else { return }
+        let hasScope: Bool = (isWord("local", at: index + 1) || isWord("session", at: index + 1)) && !isSymbol(".", at: index + 2)
+        examineName(at: index + (hasScope ? 2 : 1), isRead: false, isLocal: hasScope && isWord("local", at: index + 1))
     }
 
-    /// `LOCAL` or `SESSION`, unless the word begins a name such as `session.tenant`.
-    mutating func take(scope: String) -> Bool {
-        var ahead: Cursor = self
-        guard ahead.take(word: scope), !ahead.take(".") else { return false }
-        return take(word: scope)
-    }
-
-    /// Inside a string, quotes are doubled.
-    mutating func takeQuotes() -> Bool {
-        guard take("'") else { return false }
-        while byte() == Cursor.quote { index += 1 }
-        return true
-    }
-
-    /// A name of one or more parts, in lower case and without its double quotes.
-    mutating func takeName() -> String {
-        var parts: [String] = []
-        repeat {
-            skipSpace()
-            let start: Int = min(index, end)
-            while Cursor.isWordByte(byte()) || byte() == UInt8(ascii: "\"") || byte() == UInt8(ascii: "$") && isAfterWord { index += 1 }
-            parts.append(String(decoding: text[start..<min(index, end)].filter { $0 != UInt8(ascii: "\"") }, as: UTF8.self))
-        } while take(".")
-        return parts.joined(separator: ".").lowercased()
-    }
-
-    private var isAfterWord: Bool { Cursor.isWordByte(byte(ahead: 1)) }
-
-    /// From behind the opening parenthesis of a call.
-    mutating func lastArgumentIsTrue() -> Bool {
-        var depth: Int = 0
-        while index < end, depth >= 0 {
-            var ahead: Cursor = self
-            if depth == 0, byte() == UInt8(ascii: ","), ahead.take(","), ahead.take(word: "true"), ahead.take(")") { return true }
-            if byte() == UInt8(ascii: "(") { depth += 1 } else if byte() == UInt8(ascii: ")") { depth -= 1 }
+    private mutating func examineName(at first: Int, isRead: Bool, isLocal: Bool) {
+        var (name, index): (SettingName, Int) = ([], first)
+        while let part = token(at: index), part.kind == .word || part.kind == .quotedName, index < first + Self.reach / 2 {
+            name += lexer.text[part.range]
+            index += 1
+            guard isSymbol(".", at: index) else { break }
+            name.append(UInt8(ascii: "."))
             index += 1
         }
+        let isOpen: Bool = isSymbol("%", at: index) || token(at: index - 1)?.isInexact == true
+        guard isOpen, name.isEmpty || name.contains(UInt8(ascii: ".")) else { return findings.note(name: name, isRead: isRead) }
+        if !isLocal { findings.noteComputedName(isRead: isRead) }
+    }
+
+    // MARK: Calls
+
+    private mutating func examineCall(at index: Int) {
+        findings.note(call: SQLFindings.hash(lexer.text[lexer.tokens[index].range]))
+        if isName("set_config", at: index) { examineArgument(at: index + 2, isRead: false) }
+        if isName("current_setting", at: index) { examineArgument(at: index + 2, isRead: true) }
+        if isName("setseed", at: index) { findings.obstacle = .seed }
+        if isName("dblink_connect", at: index) || isName("dblink_connect_u", at: index) { findings.obstacle = .dblink }
+        if isName("pg_replication_origin_session_setup", at: index) { findings.obstacle = .origin }
+    }
+
+    private mutating func examineArgument(at index: Int, isRead: Bool) {
+        var end: Int = index + 1
+        if isSymbol(":", at: end) {
+            while end < index + 8, isSymbol(":", at: end) || isSymbol(".", at: end) || token(at: end)?.kind == .word { end += 1 }
+        }
+        if let argument = token(at: index), !argument.isInexact, isSymbol(",", at: end) || isSymbol(")", at: end) {
+            let text: ArraySlice<UInt8> = lexer.text[argument.range]
+            if argument.kind == .string, !text.contains(UInt8(ascii: "%")) { return findings.note(name: text, isRead: isRead) }
+            if argument.kind == .parameter, case .preparedStatement = source, !findings.prepares,
+                findings.bound.count < SQLFindings.nameLimit, let number = Int(String(decoding: text, as: UTF8.self))
+            {
+                return findings.bound.append(SQLFindings.BoundName(index: number - 1, isRead: isRead))
+            }
+        }
+        if isRead ? !isListedName(at: index) : !endsWithTrue(argumentsAt: index) { findings.noteComputedName(isRead: isRead) }
+    }
+
+    /// The column of `pg_settings`, which lists no custom setting.
+    private func isListedName(at first: Int) -> Bool {
+        let column: Int = isSymbol(".", at: first + 1) ? first + 2 : first
+        return isWord("name", at: column) && (column..<column + Self.reach / 2).contains { isWord("pg_settings", at: $0) }
+    }
+
+    private func endsWithTrue(argumentsAt first: Int) -> Bool {
+        var depth: Int = 0
+        for index in first..<max(first, min(lexer.tokens.count, first + Self.reach - 2)) {
+            depth += isSymbol("(", at: index) ? 1 : isSymbol(")", at: index) ? -1 : 0
+            if depth < 0 { return isWord("true", at: index - 1) && isSymbol(",", at: index - 2) }
+        }
         return false
+    }
+
+    // MARK: Strings
+
+    private mutating func examineString(at index: Int) {
+        let token: SQLLexer.Token = lexer.tokens[index]
+        let text: ArraySlice<UInt8> = lexer.text[token.range]
+        guard isCode || isInDoStatement else {
+            if !findings.hasSettingDependentLiteral {
+                findings.hasSettingDependentLiteral = token.isInexact || text.contains { SQLLexer.isDigit($0) || $0 == UInt8(ascii: "\\") }
+            }
+            if (3...20).contains(text.count), Self.namesClock(text) { findings.hasClockLiteral = true }
+            return
+        }
+        guard depth < Self.depthLimit, text.contains(where: { $0 <= 32 || $0 == UInt8(ascii: "(") }) else { return }
+        var inner: SQLFindings
+        if isInDoStatement {
+            inner = Self.findings(of: Array(text), source: .code, depth: depth + 1)
+            if token.isInexact { inner.obstacle = .tooLong }
+        } else {
+            let continues: Bool = isSymbol("|", at: index - 1) || isSymbol(",", at: index - 1)
+            let isMessage: Bool = ["raise", "debug", "log", "info", "notice", "warning", "exception"].contains { isWord($0, at: index - 1) }
+            inner = Self.findings(of: text + [UInt8(ascii: "%")], source: .dynamic(isBeginning: !continues && !isMessage), depth: depth + 1)
+            inner.runsDynamicSQL = false
+        }
+        findings.add(inner)
+        findings.prepares = findings.prepares || inner.prepares
+    }
+
+    /// `'now'`, or `'today'` and its neighbors, with or without a time of day.
+    private static func namesClock(_ text: ArraySlice<UInt8>) -> Bool {
+        let word: ArraySlice<UInt8> = text.prefix { $0 != 32 }
+        guard word.endIndex + 1 >= text.endIndex || SQLLexer.isDigit(text[word.endIndex + 1]) else { return false }
+        return ["now", "today", "tomorrow", "yesterday"].contains { word.lazy.map(SQLLexer.lowercased).elementsEqual($0.utf8) }
+    }
+
+    // MARK: Tokens
+
+    private func token(at index: Int) -> SQLLexer.Token? { index >= 0 && index < lexer.tokens.count ? lexer.tokens[index] : nil }
+
+    private func isSymbol(_ symbol: Unicode.Scalar, at index: Int) -> Bool {
+        token(at: index).map { $0.kind == .symbol && lexer.text[$0.range.lowerBound] == UInt8(ascii: symbol) } ?? false
+    }
+
+    private func isWord(_ word: String, at index: Int) -> Bool { token(at: index)?.kind == .word && isName(word, at: index) }
+
+    private func isName(_ name: String, at index: Int) -> Bool {
+        let range: Range<Int> = lexer.tokens[index].range
+        return range.count == name.utf8.count && lexer.text[range].elementsEqual(name.utf8)
     }
 }

@@ -53,9 +53,21 @@ package final class TLSContext: @unchecked Sendable {
     }
 
     /// For PostgreSQL's clients, which name the protocol with ALPN from version 17 on.
-    package static func postgresServer(_ identity: Identity) throws(TLSError) -> TLSContext {
+    ///
+    /// The limits are written as in PostgreSQL's settings; an empty one limits nothing. Versions before TLS 1.2 stay off.
+    package static func postgresServer(
+        _ identity: Identity, minimumVersion: String = "", maximumVersion: String = "", ciphers: String = "", tls13Ciphers: String = ""
+    ) throws(TLSError) -> TLSContext {
         let context: TLSContext = try server(identity)
         pgb_tls_accept_postgresql(context.pointer)
+        let versions: [String: Int32] = [
+            "TLSv1": TLS1_VERSION, "TLSv1.1": TLS1_1_VERSION, "TLSv1.2": TLS1_2_VERSION, "TLSv1.3": TLS1_3_VERSION,
+        ]
+        guard versions[minimumVersion].map({ pgb_tls_set_minimum(context.pointer, $0) == 1 }) ?? true,
+            versions[maximumVersion].map({ pgb_tls_set_maximum(context.pointer, $0) == 1 }) ?? true,
+            ciphers.isEmpty || SSL_CTX_set_cipher_list(context.pointer, ciphers) == 1,
+            tls13Ciphers.isEmpty || SSL_CTX_set_ciphersuites(context.pointer, tls13Ciphers) == 1
+        else { throw TLSError("versions and ciphers: \(OpenSSL.takeError())") }
         return context
     }
 

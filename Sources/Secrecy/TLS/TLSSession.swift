@@ -162,6 +162,9 @@ package final class TLSSession {
         return count > 0 ? Array(hash.prefix(count)) : nil
     }
 
+    /// Whether `other` would have agreed to this connection's version and cipher.
+    package func isAllowed(by other: TLSContext) -> Bool { other === context || pgb_tls_allows(other.pointer, connection) == 1 }
+
     /// What the other side showed, verified or not.
     package var peerCertificate: Certificate? { SSL_get0_peer_certificate(connection).map { Certificate($0) } }
 

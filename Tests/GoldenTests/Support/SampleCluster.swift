@@ -31,6 +31,7 @@ struct SampleGateway: ClusterGateway {
         switch request {
         case .view: .view(SampleCluster.view)
         case .connections: .connections([])
+        case .sessionTally: .sessionTally(SampleCluster.sessions)
         case .memory(let query): .memory(ExampleCluster.memory(query))
         case .inspect(.checkUpgrade): .inspected(.problems([:]))
         default: .done("done")
@@ -43,6 +44,12 @@ struct SampleGateway: ClusterGateway {
 }
 
 enum SampleCluster {
+    static var sessions: SessionTally {
+        var tally = SessionTally()
+        (tally.moved, tally.ended) = (47, ["it listens on a channel": 1])
+        return tally
+    }
+
     static func name(_ text: String) -> NodeName {
         guard let name = NodeName(text) else { preconditionFailure("\"\(text)\" is no node name") }
         return name

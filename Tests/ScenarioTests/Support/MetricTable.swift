@@ -87,6 +87,7 @@ struct MetricRow: Sendable {
         MetricRow(
             ["proxy_sessions_cut_total"], .counter, ["reason": ["epoch", "fence", "deadline", "drain", "stop", "server_lost"]]),
         MetricRow(["proxy_sessions_moved_total"], .counter, ["result": ["moved", "ended"]]),
+        MetricRow(["proxy_sessions_queued_total"], .counter, ["result": ["admitted", "timeout", "queue_full"]]),
         MetricRow(["proxy_hold_seconds"], .histogram),
         MetricRow(["proxy_epoch"], .gauge),
     ]

@@ -34,6 +34,7 @@ package enum ExampleDiagnosis {
         facts.postgres = postgres
         facts.raft = raft
         facts.access = AccessDiagnosis(isEnforced: true)
+        facts.access?.proxyEffects = ProxyEffects()
         facts.peers = names.filter { $0 != name }.map { other in
             var dial = PeerDial(name: other, address: "\(other):8300")
             dial.isProven = true
