@@ -11,7 +11,7 @@ from patroni import Patroni, SynchronousPatroni, version
 from pgbastion import Pgbastion
 from processes import Failure, together
 from Lab.wire import SQLError
-from writer import Writer
+from writer import MovingSessions, Writer
 
 TITLE = "Write downtime and client errors"
 SECONDS = 2400
@@ -19,12 +19,14 @@ METHOD = """A client commits a row every 5 ms through a surviving node and recon
 time between two acknowledged rows. Patroni's clients use HAProxy, or list all hosts in the connection string, as pg_auto_failover's do.
 Patroni {patroni} replicates asynchronously by default; "synchronous" has `synchronous_mode` and HAProxy, and is the one to compare lost
 rows with. A lost node loses all its processes at once; a frozen server has all its processes stopped, and resumes after the failover. "Not
-in time" means not within {lose} s of a loss, or {freeze} s of a freeze. Lost rows are summed over all rounds."""
+in time" means not within {lose} s of a loss, or {freeze} s of a freeze. Lost rows are summed over all rounds. Each moving session
+has a setting and a prepared statement, which it runs 1.5 times a second."""
 EVENTS = {
     "lose": "node lost", "crash": "PostgreSQL crashed", "freeze": "PostgreSQL frozen", "switch": "planned switchover",
-    "restart": "daemon restarted"}
+    "move": f"planned switchover with {MovingSessions.COUNT} moving sessions", "restart": "daemon restarted"}
 # (must, goal) in seconds. What is below a row every 5 ms on a busy machine is no interruption.
-LIMITS = {"lose": (4.0, None), "crash": (1.0, 0.4), "freeze": (6.0, 4.0), "switch": (0.8, 0.25), "restart": (None, None)}
+LIMITS = {
+    "lose": (4.0, None), "crash": (1.0, 0.4), "freeze": (6.0, 4.0), "switch": (0.8, 0.25), "move": (0.5, None), "restart": (None, None)}
 # Rows after an outage that prove its end.
 ENOUGH = 200
 numbers = itertools.count(1)
@@ -39,6 +41,7 @@ def prepared_series(context):
             lambda: SynchronousPatroni(context.folder / "synchronous"), lambda: Patroni(context.folder / "patroni"),
             lambda: AutoFailover(context.folder / "autofailover")]
     subjects = together(*makers)
+    subjects[0].raise_max_connections(200)
     for subject in subjects:
         subject.prepare()
     return Series(context, subjects, patience)
@@ -51,6 +54,7 @@ def measure(context):
         plain.in_turn("crash")
         plain.at_once("freeze")
         plain.in_turn("switch")
+        plain.in_turn("move", plain.subjects[:1])
         plain.in_turn("restart", plain.subjects[:1])
     method = METHOD.format(**plain.patience, patroni=version() if context.has_rivals else "")
     return {"rows": plain.rows(LIMITS) + plain.losses(), "method": method, "plots": [plain.plot()]}
@@ -108,7 +112,8 @@ class Series:
         return found
 
     def plot(self):
-        groups = {EVENTS[event]: {way: summary(gaps) for way, gaps in ways.items()} for event, ways in self.gaps.items() if event != "restart"}
+        compared = {event: ways for event, ways in self.gaps.items() if event not in ("move", "restart")}
+        groups = {EVENTS[event]: {way: summary(gaps) for way, gaps in ways.items()} for event, ways in compared.items()}
         return {"name": "outages", "title": "Write downtime", "unit": "seconds", "groups": groups}
 
 
@@ -132,6 +137,7 @@ class Outage:
         subject.wait_whole()
         primary = subject.primary()
         writers = {way: Writer(next(numbers), addresses) for way, addresses in subject.entrances(primary).items()}
+        crowd = MovingSessions([subject.proxy(number) for number in subject.numbers]) if event == "move" else None
         try:
             self._await(writers, time.monotonic(), 20)
             if self.prepare:
@@ -148,6 +154,9 @@ class Outage:
         finally:
             for writer in writers.values():
                 writer.stop()
+            if crowd and (error := crowd.stop()):
+                self.gaps.clear()
+                raise Failure(f"a session has not moved: {error}")
         if event == "lose":
             subject.start_node(primary)
         for way, writer in writers.items():
@@ -175,6 +184,8 @@ class Outage:
 
     def switch(self, _):
         self.subject.switch_over()
+
+    move = switch
 
     def restart(self, primary):
         """The daemon alone: the server goes on."""

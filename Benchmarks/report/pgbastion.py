@@ -20,6 +20,22 @@ class Pgbastion(Product):
         self.nodes = json.loads((folder / "sandbox.json").read_text())["nodes"]
         self.numbers = range(1, nodes + 1)
         self.wait_whole()
+        self.move_sessions()
+
+    def move_sessions(self):
+        """As `config init` does for a new cluster. An older program may not know the key."""
+        if "move_sessions" not in run(self.program, "config", "show", "--effective", "-c", self.configuration(1)):
+            return
+        for number in self.numbers:
+            file = self.configuration(number)
+            file.write_text(file.read_text().replace("\nproxy:\n", "\nproxy:\n  move_sessions: true\n"))
+        self.ask("config", "reload", "--all")
+
+    def raise_max_connections(self, limit):
+        self.ask("pgconfig", "set", f"max_connections={limit}", "--yes")
+        for number in sorted(self.numbers, key=lambda number: number == self.primary()):
+            self.ask("node", "restart", f"node{number}", "--postgres", "--yes")
+            self.wait_whole()
 
     def home(self, number):
         return self.folder / f"node{number}"

@@ -84,3 +84,35 @@ class Writer(threading.Thread):
         times = [at for at, _ in self.acknowledged]
         first = max((index for index, at in enumerate(times) if at <= since), default=0)
         return max((after - before for before, after in zip(times[first:], times[first + 1 :])), default=0)
+
+
+class MovingSessions(threading.Thread):
+    """The pools of an application, spread over the proxies. No session connects again."""
+
+    COUNT, STATEMENTS_PER_SECOND = 150, 1.5
+
+    def __init__(self, addresses):
+        super().__init__(daemon=True)
+        self.sessions = [Session(addresses[number % len(addresses)], user="bench", within=PATIENCE) for number in range(self.COUNT)]
+        for session in self.sessions:
+            session.query("SET work_mem = '5MB'")
+            session.query("PREPARE twice (int) AS SELECT 2 * $1")
+        self.is_over, self.error = False, None
+        self.start()
+
+    def run(self):
+        try:
+            while not self.is_over:
+                for session in self.sessions:
+                    session.query("EXECUTE twice(21)", within=PATIENCE)
+                    time.sleep(1 / (self.COUNT * self.STATEMENTS_PER_SECOND))
+        except (OSError, SQLError) as error:
+            self.error = error
+
+    def stop(self):
+        """Returns the error of a session, if there was one."""
+        self.is_over = True
+        self.join(2 * PATIENCE + 10)
+        for session in self.sessions:
+            session.close()
+        return self.error
