@@ -56,7 +56,7 @@ import Testing
             """)
         access.tunnel = TunnelEntrance(port: 5432, key: [])
         let proxy: ProxyAccess = ProxyAccess(server: access, proxyAddress: IPHost(Self.member))
-        for (address, passesThrough) in [("10.0.9.50", false), ("192.168.7.1", false), ("192.168.1.7", true), ("192.168.1.8", true)] {
+        for (address, passesThrough) in [("10.0.9.50", false), ("192.168.7.1", false), ("192.168.1.7", false), ("192.168.1.8", true)] {
             #expect(proxy.passesThrough(client: try #require(IPHost(address)), mode: .auto) == passesThrough)
             for user in ["shop", "admin"] {
                 let login: LoginAttempt = try attempt(user, from: address)

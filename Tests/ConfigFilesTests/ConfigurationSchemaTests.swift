@@ -42,7 +42,7 @@ import Testing
             "postgresql.replication_user", "backup.ping_url", "backup.textfile", "standby_cluster.host", "tracing.exporter",
             "tracing.endpoint", "tracing.service_name", "postgresql.permanent_slots", "hooks.on_start", "hooks.on_stop", "hooks.on_restart",
             "hooks.on_reload", "hooks.on_role_change", "hooks.before_promotion", "backup.encrypt_to", "proxy.tls_names",
-            "proxy.load_balancers", "hooks.post_init",
+            "proxy.load_balancers", "hooks.post_init", "proxy.move_roles", "proxy.move_databases", "proxy.custom_settings",
         ]
         #expect(Set(free) == known)
     }
