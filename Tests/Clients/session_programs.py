@@ -134,7 +134,7 @@ STATES = [
     State([parse("closed", "SELECT 1") + message(b"C", b"Sclosed\0") + SYNC], [describe("closed") + SYNC]),
     State([parse("insert", "INSERT INTO sink VALUES ($1)") + run("insert", "1") + run("insert", "2") + SYNC + FLUSH],
           [describe("insert") + SYNC]),
-    State([parse("", "COPY sink (n) FROM STDIN") + run("") + FLUSH + SYNC + message(b"d", b"1\n") + FLUSH + SYNC + COPY_DONE + SYNC]),
+    State([parse("in", "COPY sink (n) FROM STDIN") + run("in") + FLUSH + SYNC + message(b"d", b"1\n") + FLUSH + SYNC + COPY_DONE + SYNC]),
     State([query("COPY sink (n) FROM STDIN") + SYNC + message(b"d", b"1\n") + COPY_DONE]),
     State([COPY_DONE + SYNC, FLUSH + SYNC]),
     State(["SELECT 'page load', 'set seed = 1', $$ SET %s $$ /* LOAD 'x' */", "UPDATE sink SET seed = 5 WHERE false"]),

@@ -91,13 +91,14 @@ struct SessionSettings: Equatable {
     /// Those that the other server may know only as placeholders, because it has not loaded their library.
     var customNames: [SettingName] { settings.keys.filter { $0.contains(UInt8(ascii: ".")) } }
 
-    /// Names and values for `set_config`. Later values are read in the encoding that is in force then, and a role may lack privileges.
+    /// Names and values for `set_config`. Later values are read in the encoding that is in force then, and a role, even the default
+    /// one, may lack privileges.
     var assignments: [[[UInt8]]] {
         let encoding: SettingName = Array("client_encoding".utf8)
         let names: [SettingName] = settings.filter { $0.value.isSetBySession && $0.key != Self.role }.keys.sorted {
             $0 == encoding || ($1 != encoding && $0.lexicographicallyPrecedes($1))
         }
-        return names.map { [$0, settings[$0]?.value ?? []] }
+        return [[Self.role, Array("none".utf8)]] + names.map { [$0, settings[$0]?.value ?? []] }
             + [[Array("session_authorization".utf8), sessionUser], [Self.role, settings[Self.role]?.value ?? []]]
     }
 
