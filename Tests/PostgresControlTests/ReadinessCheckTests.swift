@@ -129,6 +129,8 @@ struct ReadinessCheckTests {
                 #expect(node.server.query("SELECT pg_reload_conf()") == "t")
                 #expect(await Eventually.holds { await node.adapter.facts().server?.pendingRestartSettings == ["shared_buffers"] })
 
+                // The check that sees a reload ends with another query.
+                _ = await node.adapter.facts()
                 let end = "SELECT bool_or(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE query LIKE 'EXECUTE pgbastion%'"
                 #expect(node.server.query(end) == "t")
                 try Self.append("max_files_per_process = 999", to: file)

@@ -89,6 +89,8 @@ actor TimelineKeeper: ServerComponent {
             if isPrimary {
                 // If it lacks the file that was just archived, `restore_command` reads another archive.
                 let isOther = hold.isActive ? try await archive?.history(of: facts.timeline) == nil : false
+                // `repair` has waited for its turn, and would otherwise find this round writing.
+                guard !isRepairing else { return (newest, .milliseconds(200)) }
                 try await fill(facts, subject: subject, archive: isOther ? nil : archive, verified: verified)
                 try await archiver.unblockArchiver(timeline: facts.timeline)
             } else if try await archive?.survey(timeline: facts.timeline, history: facts.history, verified: verified).gaps().isEmpty ?? true
