@@ -83,7 +83,7 @@ SCHEMA = [
 STATES = [
     *(State([f"SET {assignment}"]) for assignment in [
         "work_mem = '9MB'", "statement_timeout = '20s'", "lock_timeout = '3s'", "extra_float_digits = 0", "bytea_output = escape",
-        "application_name = 'it''s \\ $$'", "default_transaction_isolation = 'repeatable read'", "enable_seqscan = off",
+        "application_name = 'it''s \\ $$'", "default_transaction_isolation = 'repeatable read'", "jit = off",
         "client_encoding = LATIN1", "random_page_cost = 1.25"]),
     State(["SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE", "SET datestyle = 'German'"], moves=False),
     State(["SET standard_conforming_strings = off", r"SELECT 'a\'; SET app.tenant = 1; --'"], [TENANT], moves=False),

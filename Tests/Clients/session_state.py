@@ -47,6 +47,7 @@ CASES = [
     Case("no state", MOVES, []),
     Case("search_path", MOVES, ["SET search_path = sales, public"], "SELECT current_schemas(false)", "{sales,public}"),
     Case("statement_timeout", MOVES, ["SET statement_timeout = '42s'"], "SHOW statement_timeout", "42s"),
+    Case("a planner setting that makes every plan expensive", MOVES, ["SET enable_seqscan = off"], "SHOW enable_seqscan", "off"),
     Case("client_encoding", MOVES, ["SET client_encoding = LATIN1"], "SHOW client_encoding", "LATIN1"),
     Case("TimeZone", MOVES, ["SET TIME ZONE 'Asia/Tokyo'"], "SHOW TimeZone", "Asia/Tokyo"),
     Case("a value with quotes", MOVES, [r"SET application_name = 'it''s \ $$'"], "SHOW application_name", r"it's \ $$"),

@@ -11,6 +11,7 @@ from client_load import Drivers, node_modules
 from deployment import Deployment
 from driver_runs import connection_strings, daemon_restarts, switchovers
 from end_to_end_tls import client_certificates, tls_limits
+from Lab.loopback import LONG_LEASE
 from Lab.marks import loopback, needs, needs_postgres, numbers, short
 from pgbouncer import documented_configuration
 from Postgres import servers
@@ -20,7 +21,7 @@ from session_state import chosen_sessions, session_state, undone_switchover
 
 pytestmark = [loopback, pytest.mark.clients, *needs_postgres(18)]
 ACCESS_PARTS = [connection_strings, differential, client_identity, certificates, client_certificates, tls_limits]
-MOVE_PARTS = [session_state, chosen_sessions, random_sessions, switchovers, daemon_restarts]
+MOVE_PARTS = [session_state, chosen_sessions, switchovers, daemon_restarts]
 
 
 def run_parts(lab, parts, is_short, seed):
@@ -31,8 +32,7 @@ def run_parts(lab, parts, is_short, seed):
     # Only libpq 17 and later can begin with a TLS handshake.
     newest_psql = servers.programs(18) / "psql"
     options = SimpleNamespace(
-        short=is_short, seed=seed, switchovers=2 if is_short else 50, sessions=180 if is_short else 10_000, drivers=drivers,
-        newest_psql=newest_psql)
+        short=is_short, seed=seed, switchovers=2 if is_short else 50, sessions=180, drivers=drivers, newest_psql=newest_psql)
     print(f"seed {seed}")
     deployment.start()
     for part in parts:
@@ -41,7 +41,7 @@ def run_parts(lab, parts, is_short, seed):
 
 
 @short
-@pytest.mark.parametrize("parts", [ACCESS_PARTS, MOVE_PARTS], ids=["access", "moves"])
+@pytest.mark.parametrize("parts", [ACCESS_PARTS, [*MOVE_PARTS, random_sessions]], ids=["access", "moves"])
 def test_in_short(lab, parts):
     """Fewer rounds and clients; no Java, Node.js or PgBouncer."""
     run_parts(lab, parts, is_short=True, seed=1)
@@ -56,11 +56,16 @@ def test_full_server(lab):
     lab.run_steps([full_server.queue, full_server.operations], deployment)
 
 
-@pytest.mark.parametrize("version", [pytest.param(version, marks=needs_postgres(version)) for version in (14, 18)])
-def test_random_sessions_on_other_versions(lab, version):
-    deployment = lab.cluster(name="clients", version=version, kind=Deployment)
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize(
+    "version, sessions",
+    [pytest.param(version, count, marks=needs_postgres(version)) for version, count in ((14, 3_000), (15, 3_500), (18, 3_500))])
+def test_random_sessions(lab, version, sessions):
+    deployment = lab.cluster(name="clients", version=version, extra=LONG_LEASE, kind=Deployment)
     deployment.start()
-    lab.run_steps([random_sessions], deployment, SimpleNamespace(seed=version, sessions=450))
+    (seed,) = numbers("SEED", [random.randrange(1 << 31)])
+    print(f"seed {seed}")
+    lab.run_steps([random_sessions], deployment, SimpleNamespace(seed=seed + version, sessions=sessions))
 
 
 @needs(node_modules)

@@ -20,7 +20,7 @@ struct SessionSettings: Equatable {
         case differs(String)
     }
 
-    /// PostgreSQL lists neither setting of the identity, and the proxy's queries need another `statement_timeout` and `search_path`.
+    /// PostgreSQL lists neither setting of the identity, and the proxy's queries need their own timeout, `search_path` and `jit`.
     /// Setting NULL for the transaction shows what `RESET` restores. The login role may see more settings than the present one.
     static let identityQuery: String = """
         SELECT pg_catalog.current_setting('statement_timeout'), pg_catalog.set_config('statement_timeout', NULL, true),
@@ -28,7 +28,8 @@ struct SessionSettings: Equatable {
           pg_catalog.concat(pg_catalog.to_regrole(pg_catalog.quote_ident(session_user))::pg_catalog.oid, ' ',
             pg_catalog.to_regrole(pg_catalog.quote_ident(current_user))::pg_catalog.oid),
           pg_catalog.current_setting('role'), pg_catalog.set_config('role', NULL, true), pg_catalog.set_config('role', 'none', true),
-          pg_catalog.current_setting('search_path'), pg_catalog.set_config('search_path', NULL, true), \(ExtendedQuery.catalogOnly)
+          pg_catalog.current_setting('search_path'), pg_catalog.set_config('search_path', NULL, true), \(ExtendedQuery.catalogOnly),
+          pg_catalog.current_setting('jit'), pg_catalog.set_config('jit', NULL, true), pg_catalog.set_config('jit', 'off', true)
         """
 
     /// Rows of a name, value, reset value, boot value, context and source. A setting without a row has its boot value, or does not exist.
@@ -39,7 +40,7 @@ struct SessionSettings: Equatable {
           c(name) AS (SELECT unnest(string_to_array(convert_from($1, 'UTF8'), ',')))
         SELECT convert_to(name, 'UTF8'), setting, reset_val, coalesce(boot_val, ''), context, source FROM s
           WHERE context NOT IN ('internal', 'postmaster', 'sighup') AND (source <> 'default' OR reset_val <> boot_val OR name IN (TABLE c))
-          AND name NOT IN ('transaction_isolation', 'transaction_read_only', 'transaction_deferrable', 'statement_timeout', 'search_path')
+          AND name NOT IN ('transaction_isolation', 'transaction_read_only', 'transaction_deferrable', 'statement_timeout', 'search_path', 'jit')
         UNION ALL SELECT convert_to(name, 'UTF8'), current_setting(name), set_config(name, NULL, true),
           NULL, '', '' FROM c WHERE current_setting(name, true) IS NOT NULL AND name NOT IN (SELECT name FROM s)
         """
@@ -59,9 +60,9 @@ struct SessionSettings: Equatable {
 
     /// nil unless `rows` are those of `identityQuery` and `query`.
     init?(rows: some Collection<[[UInt8]?]>) {
-        guard let identity = rows.first?.map({ $0 ?? [] }), identity.count == 11 else { return nil }
+        guard let identity = rows.first?.map({ $0 ?? [] }), identity.count == 14 else { return nil }
         (sessionUser, roleOIDs) = (identity[3], identity[4])
-        for (name, column) in [("statement_timeout", 0), ("search_path", 8)] {
+        for (name, column) in [("statement_timeout", 0), ("search_path", 8), ("jit", 11)] {
             let (value, reset): ([UInt8], [UInt8]) = (identity[column], identity[column + 1])
             settings[Array(name.utf8)] = Setting(value: value, resetValue: reset, isSetBySession: value != reset)
         }
