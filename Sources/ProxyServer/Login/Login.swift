@@ -149,7 +149,7 @@ final class Login {
         conversation.awaitServer { message in
             if message.kind == Message.Backend.error { return self.conversation.fail(.serverError(message)) }
             if message.kind == Message.Backend.keyData { self.result.cancelKey = message.bytes }
-            if message.kind == Message.Backend.parameterStatus, self.request.keepsKeys { self.result.reported.note(message.bytes) }
+            if message.kind == Message.Backend.parameterStatus, self.request.keepsKeys { self.result.reported.noteAtLogin(message.body) }
             self.conversation.tellClient(message)
             guard message.kind == Message.Backend.ready else { return self.awaitReady() }
             self.conversation.end()

@@ -56,7 +56,12 @@ enum Scram {
             .map { Array($0.dropFirst(2)) }
     }
 
-    fileprivate static func authMessage(_ parts: [UInt8]...) -> [UInt8] { Array(parts.joined(separator: [UInt8(ascii: ",")])) }
+    fileprivate static func authMessage(_ parts: [UInt8]...) -> [UInt8] {
+        parts.dropFirst().reduce(into: parts.first ?? []) { message, part in
+            message.append(UInt8(ascii: ","))
+            message += part
+        }
+    }
 
     fileprivate static func mask(_ value: [UInt8], storedKey: [UInt8], authMessage: [UInt8]) -> [UInt8] {
         zip(value, HMAC.code(of: authMessage, key: storedKey)).map { $0 ^ $1 }

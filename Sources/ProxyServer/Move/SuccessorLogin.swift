@@ -96,7 +96,9 @@ final class SuccessorLogin {
             guard case .serverError(let error) = failure else { return self.fail("the login to server \"\(self.backend.node)\" failed") }
             self.fail("server \"\(self.backend.node)\" refused it (SQLSTATE \(error.errorField("C") ?? ""))")
         }
-        conversation.onParameterStatus = { self.reported.note($0.bytes) }
+        conversation.onParameterStatus = { message in
+            if self.isLoggedIn { self.reported.note(message.bytes) } else { self.reported.noteAtLogin(message.body) }
+        }
         self.conversation = conversation
         server.onEvent = { _ in conversation.advance() }
         awaitLogin(conversation)

@@ -35,6 +35,7 @@ struct StartupMessage {
 
     /// Names with a dot among the parameters, and in `options`.
     var customSettings: [SettingName] {
+        guard packet.withUnsafeReadableBytes({ $0.dropFirst(8).contains(UInt8(ascii: ".")) }) else { return [] }
         let strings: [ByteBufferView] = packet.readableBytesView.dropFirst(8).split(separator: 0, omittingEmptySubsequences: false)
         return stride(from: 0, to: strings.count - 1, by: 2).flatMap { index -> [SettingName] in
             guard strings[index].elementsEqual("options".utf8) else { return [Array(strings[index])] }

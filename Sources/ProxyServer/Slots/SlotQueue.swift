@@ -81,7 +81,7 @@ final class SlotQueue: Sendable {
 
     private static func enter(_ server: inout Server, options: QueueOptions, waiter: () -> Waiter) -> (Entry, asks: Bool) {
         server.reserve = options.reserve
-        let isAging: Bool = server.isOlder(than: SlotGrant.lifetime / 2)
+        let isAging: Bool = server.isOlder(than: SlotGrant.lifetime * 0.9)
         let isExpired: Bool = isAging && server.isOlder(than: SlotGrant.lifetime)
         if server.isUnlimited || (server.left > 0 && server.waiters.isEmpty && !isExpired) {
             server.admit()
