@@ -27,7 +27,10 @@ enum Scram {
         }
 
         /// Whether the server's challenge was made from this verifier.
-        func belongs(toServerFirst message: [UInt8]) -> Bool { message.reversed().starts(with: (",\(parameters)").utf8.reversed()) }
+        func belongs(toServerFirst message: [UInt8]) -> Bool {
+            let start: Int = message.count - parameters.utf8.count
+            return start > 0 && message[start - 1] == UInt8(ascii: ",") && message[start...].elementsEqual(parameters.utf8)
+        }
     }
 
     /// What a successful exchange reveals. It logs in as the role until its password is set again.
@@ -52,8 +55,13 @@ enum Scram {
     fileprivate static func decode(_ text: some Sequence<UInt8>) -> [UInt8]? { Data(base64Encoded: Data(text)).map { Array($0) } }
 
     fileprivate static func attribute(_ name: Unicode.Scalar, in message: [UInt8]) -> [UInt8]? {
-        message.split(separator: UInt8(ascii: ",")).first { $0.starts(with: [UInt8(ascii: name), UInt8(ascii: "=")]) }
-            .map { Array($0.dropFirst(2)) }
+        var start: Int = 0
+        while start + 1 < message.count {
+            let end: Int = message[start...].firstIndex(of: UInt8(ascii: ",")) ?? message.count
+            if message[start] == UInt8(ascii: name), message[start + 1] == UInt8(ascii: "=") { return Array(message[(start + 2)..<end]) }
+            start = end + 1
+        }
+        return nil
     }
 
     fileprivate static func authMessage(_ parts: [UInt8]...) -> [UInt8] {

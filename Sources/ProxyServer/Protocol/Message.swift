@@ -83,11 +83,11 @@ struct Message {
     }
 
     var encodedLength: Int { body.readableBytes + 5 }
-    var bytes: [UInt8] { Array(body.readableBytesView) }
+    var bytes: [UInt8] { body.withUnsafeReadableBytes { Array($0) } }
 
     /// nil unless this is an authentication request.
     var authenticationCode: Int32? { kind == Backend.authentication ? body.getInteger(at: body.readerIndex) : nil }
-    var authenticationData: [UInt8] { Array(body.readableBytesView.dropFirst(4)) }
+    var authenticationData: [UInt8] { body.withUnsafeReadableBytes { Array(UnsafeRawBufferPointer(rebasing: $0.dropFirst(4))) } }
 
     /// A field of an ErrorResponse, such as "C" for the SQLSTATE.
     func errorField(_ code: Unicode.Scalar) -> String? {

@@ -40,7 +40,7 @@ final class ServerAttempt {
 
     private func startLoginTimer() {
         // The server's `authentication_timeout` runs neither while it is suspended nor while the proxy itself asks for the password.
-        let timeout = session.settings.startupTimeout
+        let timeout = host.board.policy.settings.startupTimeout
         session.startTimer(timeout) { [self] in
             let seconds = timeout.components.seconds
             session.refuse(dialer == nil ? .loginTimedOut(after: seconds) : .noAnswer(from: node.rawValue, after: seconds))
@@ -50,7 +50,7 @@ final class ServerAttempt {
     /// PX17. WAL senders have slots of their own.
     private func awaitSlot(then: @escaping () -> Void) {
         let isWALSender: Bool = session.startup.map { $0.replication != .none } ?? false
-        guard let options = session.settings.queue, !isWALSender else { return then() }
+        guard let options = host.board.policy.settings.queue, !isWALSender else { return then() }
         let claim: SlotClaim = SlotClaim(server: node, host: host)
         var hasWaited: Bool = false
         session.slot = claim

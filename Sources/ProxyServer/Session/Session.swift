@@ -68,7 +68,6 @@ final class Session {
     }
 
     var board: RouteBoard { host.board }
-    var settings: ProxySettings { board.policy.settings }
     var address: IPHost { handshake.address.host }
 
     var startup: StartupMessage? {
@@ -81,7 +80,8 @@ final class Session {
         host.note(.accepted(port))
         client.onEvent = handleClient
         // Limit: cancel requests must pass when all sessions are taken, but not without end.
-        if board.clients > settings.maxSessions + 256 { return refuse(.tooMany(settings.maxSessions)) }
+        let limit: Int = board.policy.settings.maxSessions
+        if board.clients > limit + 256 { return refuse(.tooMany(limit)) }
         awaitStartup()
     }
 
@@ -104,7 +104,7 @@ final class Session {
     }
 
     private func awaitStartup() {
-        let limit: Duration = settings.startupTimeout
+        let limit: Duration = board.policy.settings.startupTimeout
         startTimer(limit) { self.refuse(self.owedRefusal ?? .malformed("it was not complete within \(limit.inSeconds) s")) }
     }
 
@@ -126,7 +126,7 @@ final class Session {
             return tunnel == nil ? close() : ()
         }
         if let owedRefusal { return refuse(owedRefusal) }
-        if board.clients > settings.maxSessions { return refuse(.tooMany(settings.maxSessions)) }
+        if board.clients > board.policy.settings.maxSessions { return refuse(.tooMany(board.policy.settings.maxSessions)) }
         route()
     }
 
