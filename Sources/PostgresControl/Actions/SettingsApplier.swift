@@ -47,7 +47,7 @@ actor SettingsApplier: ServerComponent {
         try await dropOverrides(file)
         let names = settings.synchronousStandbyNames
         let namesStandbys = names != shownNames && settings.upstream == nil && !names.isEmpty
-        try await reload(file, tolerating: SlotSettings.tolerated.union(settings.parameters.keys), promptsStandbys: namesStandbys)
+        try await reload(file, tolerating: SlotSettings.tolerated.union(settings.parameters.keys))
         if namesStandbys { try await promptStandbys() }
         shownNames = names
     }
@@ -147,8 +147,7 @@ actor SettingsApplier: ServerComponent {
     ///
     /// - Parameter tolerated: Managed parameters of the cluster: PostgreSQL kept their old values, which `pgconfig diff` shows,
     ///   and nothing that fences or promotes may wait for them.
-    /// - Parameter promptsStandbys: Commits are waiting, and the WAL senders usually have the values before a new session proves it.
-    func reload(_ file: SettingsFile, tolerating tolerated: Set<String> = [], promptsStandbys: Bool = false) async throws(BastionError) {
+    func reload(_ file: SettingsFile, tolerating tolerated: Set<String> = []) async throws(BastionError) {
         // After a syntax error or an unknown name PostgreSQL applies no line at all.
         let reloaded: SQLTable = try await query(
             "SELECT pg_reload_conf() WHERE EXISTS (SELECT FROM pg_file_settings WHERE applied)", "reload the settings")
@@ -157,10 +156,6 @@ actor SettingsApplier: ServerComponent {
                 .invalidConfiguration, "could not reload PostgreSQL's configuration files",
                 detail: try await fileErrors(anywhere: true).map(\.message).joined(separator: "; "),
                 hint: "correct the file; the reload is retried automatically")
-        }
-        if promptsStandbys {
-            await pause(.milliseconds(4))
-            try await promptStandbys()
         }
         let deadline = Deadline.after(.seconds(5))
         while true {
