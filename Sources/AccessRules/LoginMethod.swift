@@ -27,12 +27,15 @@ package enum LoginMethod: Equatable {
 
 extension AccessRule {
     /// Whether a client of this rule has authenticated when the server has admitted the proxy by `serverRule`.
-    package func isSatisfied(through serverRule: AccessRule) -> Bool {
-        switch LoginMethod(serverRule) {
+    package func isSatisfied(through serverRule: AccessRule) -> Bool { isSatisfied(by: LoginMethod(serverRule), serverRule: serverRule) }
+
+    /// The same for the method that the server has actually used, whose rule may be unknown.
+    package func isSatisfied(by used: LoginMethod, serverRule: AccessRule?) -> Bool {
+        switch used {
         case .impossible: false
         case _ where LoginMethod(self) == .trust: true
         case .trust, .scram, .md5: LoginMethod(self).checksRolePassword
-        case .password, .delegated: serverRule.method == method && serverRule.options == options
+        case .password, .delegated: serverRule?.method == method && serverRule?.options == options
         }
     }
 }

@@ -91,7 +91,7 @@ final class Login {
             // The role has an MD5 hash, with which a rule for SCRAM admits nobody. Like PostgreSQL, the proxy does not give that away.
             return passwords.authenticate(allowsMD5: false) { _ in self.conversation.fail(.serverLost) }
         }
-        if !wasChallenged, let refusal = refusal(ofChallenge: code, isScram: isScram) { return conversation.fail(.refused(refusal)) }
+        guard wasChallenged || accepts(isScram ? .scram : code == Message.Authentication.md5 ? .md5 : .delegated) else { return }
         wasChallenged = true
         if isScram, bridgesScram {
             return passwords.bridgeScram { keys in
@@ -106,15 +106,11 @@ final class Login {
         awaitRequest()
     }
 
-    /// - Returns: nil if passing the server's challenge satisfies the client's rule.
-    private func refusal(ofChallenge code: Int32, isScram: Bool) -> ProxyRefusal? {
-        guard let rule = request.rule, method != .trust else { return nil }
-        if isScram { return method.checksRolePassword ? nil : .unsupportedMethod(rule.method) }
-        guard code == Message.Authentication.md5 else {
-            let isSameRule: Bool = request.serverRule?.method == rule.method && request.serverRule?.options == rule.options
-            return isSameRule ? nil : .unsupportedMethod(rule.method)
-        }
-        return method.checksRolePassword ? nil : .unsupportedMethod(rule.method)
+    /// Fails the login unless the server's method satisfies the client's rule.
+    private func accepts(_ used: LoginMethod) -> Bool {
+        guard let rule = request.rule, !rule.isSatisfied(by: used, serverRule: request.serverRule) else { return true }
+        conversation.fail(.refused(.unsupportedMethod(rule.method)))
+        return false
     }
 
     private func verifyServer() -> Bool {
@@ -132,8 +128,8 @@ final class Login {
             self.onAuthenticated()
             self.awaitReady()
         }
-        guard !wasChallenged, let rule = request.rule, method != .trust else { return proceed() }
-        guard method.checksRolePassword else { return conversation.fail(.refused(.unsupportedMethod(rule.method))) }
+        guard !wasChallenged, method != .trust else { return proceed() }
+        guard accepts(.trust) else { return }
         if let passed = request.passed {
             result.saved = passed
             return proceed()
