@@ -19,7 +19,7 @@ ROLES = [
 ]
 STARTUP_PARAMETERS = [{}, {}, {"options": "-c work_mem=7MB -c app.tenant=2"}, {"DateStyle": "ISO", "TimeZone": "Europe/Berlin"}]
 DATABASES_PER_ROUND = 3
-# object_not_in_prerequisite_state: `currval` after a move, as the manual says.
+# object_not_in_prerequisite_state: `currval` after a move, which then ends the session.
 NO_CURRVAL = (b"E", "55000")
 
 
@@ -49,20 +49,19 @@ class Pair:
         return answers, {name: value for name, value in connection.reported.items() if name != b"in_hot_standby"}
 
     def outcome(self):
-        """`same`, `currval`, or the error with which the session has ended. Any other difference fails the test."""
-        outcome = "same"
+        """`same`, or the error with which the session has ended. Any other difference fails the test."""
         for request, expected in zip(self.checks, self.expected, strict=True):
             try:
                 found = self.ask(self.proxied, request)
+                if found != expected and "currval" in str(request) and NO_CURRVAL in found[0]:
+                    found = self.ask(self.proxied, "SELECT 'the session has gone on'")
             except OSError as error:
                 expect(str(error).startswith("57P01") and "could not be read" not in str(error), f"{self}: ended with {error!r}")
                 return str(error)
-            if found != expected and "currval" in str(request) and NO_CURRVAL in found[0]:
-                outcome = "currval"
-            elif found != expected:
+            if found != expected:
                 unequal = [pair for pair in zip(expected[0], found[0], strict=False) if pair[0] != pair[1]][:3]
                 expect(False, f"{self}: {request!r} differs: {unequal or (expected, found)}")
-        return outcome
+        return "same"
 
     def __str__(self):
         return f"{self.user} with {self.parameters} after {[state.setup for state in self.states]}"

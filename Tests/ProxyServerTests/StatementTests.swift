@@ -88,6 +88,21 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("55000", "currval_oid", true), ("55000", "lastval", true), ("55000", "pg_backup_stop", false), ("42501", "lastval", false),
+    ])
+    func `PX15 a moved session ends when it misses the value of a sequence`(code: String, routine: String, ends: Bool) {
+        for hasMoved in [true, false] {
+            var state = RelayState()
+            let watcher = StatementWatcher(reported: ReportedParameters())
+            if hasMoved { watcher.noteMove(compared: [], hasUnnamedStatement: false) }
+            for byte in Wire.message("E", Array("SERROR\0C\(code)\0R\(routine)\0\0".utf8)) {
+                [byte].withUnsafeBytes { state.noteServerBytes($0, statements: watcher) }
+            }
+            #expect((watcher.doubt != nil) == (ends && hasMoved))
+        }
+    }
+
     private func parse(_ name: String, _ sql: String) -> [UInt8] { Wire.message("P", Array("\(name)\0\(sql)\0\0\0".utf8)) }
 
     private func bind(_ name: String, _ value: String) -> [UInt8] {

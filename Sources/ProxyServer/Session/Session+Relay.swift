@@ -52,14 +52,18 @@ extension Session {
             relay.noteClientBytes(bytes, statements: statements)
             if let doubt = statements.doubt {
                 relay = before
-                host.note(.notMoved(reason: doubt))
-                return cut(.epoch, .doubtAfterMove(doubt))
+                return cut(doubt: doubt)
             }
         } else {
             relay.noteClientBytes(bytes)
         }
         server.write(bytes)
         if server.hasBacklog { client.isThrottled = true }
+    }
+
+    private func cut(doubt: String) {
+        host.note(.notMoved(reason: doubt))
+        cut(.epoch, .doubtAfterMove(doubt))
     }
 
     private func passClient() {
@@ -78,6 +82,7 @@ extension Session {
         }
         relay.noteServerBytes(bytes, statements: move?.statements)
         client.write(bytes)
+        if let doubt = move?.statements.doubt, relay.mayExplain, !relay.isInFlight { return cut(doubt: doubt) }
         if client.hasBacklog { server?.isThrottled = true }
         if actsWhenIdle, relay.isIdle { judgeRelay() }
     }

@@ -10,6 +10,13 @@ struct SQLScanner {
         case code
         /// A string in code. It may continue elsewhere, which a `%` at its end stands for.
         case dynamic(isBeginning: Bool)
+
+        var isCode: Bool {
+            switch self {
+            case .statement, .preparedStatement: false
+            case .code, .dynamic: true
+            }
+        }
     }
 
     /// Limit: tokens that one step looks ahead, and how deep strings nest.
@@ -28,12 +35,7 @@ struct SQLScanner {
     init(source: Source, escapesEverywhere: Bool = false, depth: Int = 0) {
         self.source = source
         self.depth = depth
-        let isCode: Bool =
-            switch source {
-            case .statement, .preparedStatement: false
-            case .code, .dynamic: true
-            }
-        lexer = SQLLexer(isCode: isCode, escapesEverywhere: escapesEverywhere)
+        lexer = SQLLexer(isCode: source.isCode, escapesEverywhere: escapesEverywhere)
     }
 
     static func findings(of text: [UInt8], source: Source, depth: Int = 0) -> SQLFindings {
@@ -58,13 +60,6 @@ struct SQLScanner {
         return findings
     }
 
-    private var isCode: Bool {
-        switch source {
-        case .statement, .preparedStatement: false
-        case .code, .dynamic: true
-        }
-    }
-
     private mutating func examine(upTo end: Int) {
         while next < end {
             let index: Int = next
@@ -75,7 +70,7 @@ struct SQLScanner {
             case .string: examineString(at: index)
             case .parameter, .symbol: break
             }
-            if isCode, isWord("execute", at: index) { findings.runsDynamicSQL = true }
+            if source.isCode, isWord("execute", at: index) { findings.runsDynamicSQL = true }
         }
     }
 
@@ -84,7 +79,7 @@ struct SQLScanner {
     private func beginsStatement(at index: Int) -> Bool {
         guard lexer.tokens[index].kind == .word else { return false }
         guard index > 0 else { if case .dynamic(let isBeginning) = source { return isBeginning } else { return true } }
-        return isSymbol(";", at: index - 1) || (isCode && ["begin", "then", "else", "loop"].contains { isWord($0, at: index - 1) })
+        return isSymbol(";", at: index - 1) || (source.isCode && ["begin", "then", "else", "loop"].contains { isWord($0, at: index - 1) })
     }
 
     private mutating func examineStatement(at index: Int) {
@@ -160,7 +155,7 @@ struct SQLScanner {
     private mutating func examineString(at index: Int) {
         let token: SQLLexer.Token = lexer.tokens[index]
         let text: ArraySlice<UInt8> = lexer.text[token.range]
-        guard isCode || isInDoStatement else {
+        guard source.isCode || isInDoStatement else {
             if !findings.hasSettingDependentLiteral {
                 findings.hasSettingDependentLiteral = token.isInexact || text.contains { SQLLexer.isDigit($0) || $0 == UInt8(ascii: "\\") }
             }

@@ -24,7 +24,7 @@ final class StatementWatcher {
     private(set) var reported: ReportedParameters
     /// A literal of a prepared statement may mean something else now than when it was parsed.
     private(set) var hasOutdatedLiterals: Bool = false
-    /// Why the last request must not reach the server.
+    /// Why no further request may reach the server.
     private(set) var doubt: String?
     /// The client has sent something since this was last cleared.
     var hasNews: Bool = true
@@ -66,11 +66,22 @@ final class StatementWatcher {
         case Message.Backend.parameterStatus:
             if answer.count < Self.messageLimit { answer += piece }
             if isLast { noteParameterStatus(exchange(&answer, with: [])) }
-        case Message.Backend.error: hasSeenError = true
+        case Message.Backend.error:
+            hasSeenError = true
+            guard compared != nil else { return }
+            if answer.count < Self.messageLimit { answer += piece }
+            if isLast { noteErrorAfterMove(Message(kind: kind, body: ByteBuffer(bytes: exchange(&answer, with: [])))) }
         // After an error the server skips messages, so the last Parse may not have replaced the unnamed statement.
         case Message.Backend.ready: if exchange(&hasSeenError, with: false), unnamed != .none { unnamed = .unknown }
         default: break
         }
+    }
+
+    /// Nothing tells whether the old session had a value, and nothing can give one to the new session. 55000 is
+    /// object_not_in_prerequisite_state, and the routine's name is not translated.
+    private func noteErrorAfterMove(_ error: Message) {
+        guard error.errorField("C") == "55000", ["currval_oid", "lastval"].contains(error.errorField("R")) else { return }
+        doubt = "the values of currval and lastval did not move to the new primary"
     }
 
     func noteParameterStatus(_ body: [UInt8]) {
