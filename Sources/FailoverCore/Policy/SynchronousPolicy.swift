@@ -75,11 +75,11 @@ package enum SynchronousPolicy {
         return AckRule(token: token, primary: primary, members: members, required: min(wanted, members.count))
     }
 
-    /// `quorum` once two replicas are ready, unless the operator said otherwise; once on, it stays on and degrades.
+    /// `quorum` once two replicas are ready, unless the operator said otherwise; once on, it stays on while there is a replica, and degrades.
     private static func wantedMode(state: ClusterState, streaming: Set<NodeName>) -> SynchronousMode {
         if let configured = state.synchronous.configured { return configured }
         if state.synchronous.mode != .off {
-            guard state.dataNodes.count < 3 else { return state.synchronous.mode }
+            guard state.dataNodes.count < 2 else { return state.synchronous.mode }
             // A node that rejoins is removed first (RA10). That is no decision to run with fewer nodes.
             return state.isReplacingNode ? state.synchronous.mode : .off
         }
