@@ -13,6 +13,8 @@ package enum RotationQuestion: Sendable, Codable, Hashable {
     case adopt(generation: UInt64, isFinished: Bool)
     /// Terminates the sessions of the service roles, except the members' replication streams.
     case terminateServiceSessions
+    /// Writes `api.auth_token_file`; a reload puts it to use. Only for a node whose status has `canReplaceToken`.
+    case replaceToken(String)
 }
 
 /// One node's answer to a `RotationQuestion`.
@@ -25,6 +27,13 @@ package struct RotationStatus: Sendable, Codable, Hashable {
     package var configuredDigests: [String] = []
     /// `raft.tls_enabled`: certificates take the place of the cluster secret.
     package var usesCertificates: Bool = false
+    /// The daemon may write its API token's file. This and the rest are nil from older versions.
+    package var canReplaceToken: Bool?
+    /// SHA-256 of the API token.
+    package var tokenDigest: String?
+    /// In PEM: the CAs that this node trusts, and the newest one.
+    package var trustedAuthorities: String?
+    package var newestAuthority: String?
 
     package init() {}
 }

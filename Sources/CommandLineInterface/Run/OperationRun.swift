@@ -125,7 +125,9 @@ struct OperationRun: Sendable {
         }
         let agreement = try await confirm(through: invoker)
         if let refusal = agreement.refusal { return printer.show(refusal, as: operation.result) }
-        return printer.show(try await send(agreement.call, through: invoker), as: operation.result)
+        var answer = try await send(agreement.call, through: invoker)
+        if answer.error == nil, !call.dryRun { clientPart?.finish(&answer) }
+        return printer.show(answer, as: operation.result)
     }
 
     private func send(_ call: OperationCall, through invoker: any OperationInvoker) async throws(BastionError) -> OperationEnvelope {

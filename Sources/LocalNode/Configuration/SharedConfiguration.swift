@@ -35,8 +35,9 @@ package struct SharedConfiguration {
         }
         guard !hello.isForStrangers || configuration.memberKeys == nil else {
             throw BastionError(
-                .forbidden, "the member at \(peer) has a different API token",
-                hint: "copy its api-token to this machine, and name the copy; after `pgbastion secrets rotate`, only a new token is valid")
+                .forbidden, "the member at \(peer) does not accept this API token as the cluster secret",
+                detail: "It has a different API token, or `pgbastion secrets rotate` has retired this one.",
+                hint: "use a copy of its api-token; if this is one, run `pgbastion secrets rotate --api-token` and copy the new token")
         }
         guard hello.isForStrangers || hello.clusterID != nil else {
             throw BastionError(.preconditionFailed, "node \"\(hello.nodeName)\" at \(peer) is not a member of a cluster yet")

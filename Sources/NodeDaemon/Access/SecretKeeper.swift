@@ -2,6 +2,8 @@ import ClusterModel
 import ConfigFiles
 import Digests
 import FailoverCore
+import Glibc
+import Host
 import LocalNode
 import NodeCore
 import PostgresControl
@@ -76,6 +78,7 @@ final class SecretKeeper: Sendable {
             }
         case .terminateServiceSessions:
             try await server?.terminateServiceSessions(sparingSlots: await driver.look { $0.state.dataNodes.map(\.name.slotName) })
+        case .replaceToken(let token): try replaceToken(by: Secret(token))
         }
         let state: ClusterState = await driver.look { $0.state }
         let configuration: NodeConfiguration = live.configuration
@@ -84,7 +87,19 @@ final class SecretKeeper: Sendable {
         status.canResume = state.canResumeRotation
         status.configuredDigests = MemberSecrets.load(for: configuration).configured(in: configuration).map(MemberSecrets.digest)
         status.usesCertificates = configuration.raft.tls != nil
+        status.canReplaceToken = configuration.api.authTokenFile.map(Files.isWritable) ?? false
+        status.tokenDigest = configuration.api.authToken.map(MemberSecrets.digest)
+        status.trustedAuthorities = Files.text(of: configuration.ownCertificates.authorities)
+        status.newestAuthority = state.authority?.certificate
         return status
+    }
+
+    /// The directory belongs to root, so the file is overwritten in place. It is never empty, and one short write is not torn.
+    private func replaceToken(by token: Secret) throws(BastionError) {
+        let (path, line): (String, [UInt8]) = (live.configuration.api.authTokenFile ?? "", Array((token.revealed + "\n").utf8))
+        guard let file = OpenFile(path, flags: O_WRONLY), file.write(line, at: 0), file.truncate(to: line.count), file.flush() else {
+            throw DurableFiles.failure("could not write", path)
+        }
     }
 
     private func keep() async throws(BastionError) {

@@ -1,22 +1,30 @@
 import ClusterModel
 
-/// `secrets.rotate`: replaces everything that a removed node knows, except the API tokens (decision 0055).
+/// `secrets.rotate`: replaces everything that a removed node knows (decision 0055).
 package enum SecretsRotateOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var prepare: Bool?
+        package var apiToken: Bool?
     }
 
     package struct Output: OperationOutput {
         /// Counts the rotations of this cluster.
         package var generation: UInt64
-        /// false: the old cluster secret and the old CA are still accepted.
+        /// false: the old cluster secret and the old CA, or an old API token, are still accepted.
         package var finished: Bool
         package var summary: String
         /// What is left for the operator.
         package var next: [String]
         package var warnings: [String] = []
         @Nullable package var plan: OperationPlan?
+        /// For clients, in PEM: the new CA, and those that were trusted before.
+        package var authority: String?
+        package var formerAuthorities: String?
+        /// With the parameter of this name: the new API token, and the SHA-256 of the old ones.
+        package var apiToken: String?
+        package var formerTokenDigests: [String]?
 
+        package var exitStatus: Int32 { apiToken != nil && !finished ? ErrorCode.incomplete.exitStatus : 0 }
         package var text: String { plan?.text ?? ([summary] + next.map { "next  \($0)" }).joined(separator: "\n") }
     }
 
@@ -24,17 +32,26 @@ package enum SecretsRotateOperation: CatalogueOperation {
         name: "secrets.rotate", summary: "replace the cluster secret, the service roles' passwords and the CA",
         discussion: """
             Locks removed nodes out, without a failover and without interrupting replication. Every member must answer. If the command \
-            is interrupted, the cluster works with both sets of secrets; run it again to finish. It does not change the API token, but \
-            that token no longer serves as the cluster secret. Clients that verify certificates need the new CA: with `prepare` the \
-            command stops while both CAs are valid. Needs an `admin` token.
+            is interrupted, the cluster works with both sets of secrets; run it again to finish. The API token changes only with `api_token`; the old one \
+            no longer serves as the cluster secret in either case. The contexts on this machine get the new CA and the new token. Other \
+            clients that verify certificates need the new CA: with `prepare` the command stops while both CAs are valid. Needs an \
+            `admin` token.
             """,
-        parameters: [ParameterDefinition(name: "prepare", kind: .flag, help: "stop before the old cluster secret and CA become invalid")],
+        parameters: [
+            ParameterDefinition(name: "prepare", kind: .flag, help: "stop before the old cluster secret and CA become invalid"),
+            ParameterDefinition(name: "api_token", kind: .flag, help: "also replace the API token in every node's api.auth_token_file"),
+        ],
         risk: .disruptive, scope: .leader,
         checks: ["upgrade.finalized", "members.reachable", "members.proven", "one_primary", "no_operation_in_progress"],
         isIdempotent: false, errorCodes: [.preconditionFailed, .incomplete, .noLeader, .locked],
-        examples: ["pgbastion secrets rotate --dry-run", "pgbastion secrets rotate --prepare --yes", "pgbastion secrets rotate --yes"])
+        examples: [
+            "pgbastion secrets rotate --dry-run", "pgbastion secrets rotate --prepare --yes", "pgbastion secrets rotate --api-token --yes",
+        ])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
+        guard input.prepare != true || input.apiToken != true else {
+            throw BastionError(.usage, "--prepare and --api-token cannot be combined", hint: "add --api-token when you finish the rotation")
+        }
         let view: ClusterView = await context.gateway.view()
         let members: [NodeName] = view.memberNames
         let answers: Answers = await ask(.status, of: members, in: context)
@@ -50,17 +67,21 @@ package enum SecretsRotateOperation: CatalogueOperation {
                 "members.reachable", "every member must take part; \(answers.failures.joined(separator: "; "))",
                 "start that node, or remove it with `pgbastion peer remove NODE`")
         }
+        if input.apiToken == true { try TokenReplacement.check(members: members, statuses: answers.statuses) }
         let generation: UInt64 = latest.generation + (latest.canResume ? 0 : 1)
         var output: Output = Output(generation: generation, finished: false, summary: "", next: [], plan: nil)
         output.warnings = caveats(view: view, usesCertificates: latest.usesCertificates)
         guard !context.dryRun else {
             plan?.checks.append(PlanCheck("members.reachable", true, or: ""))
             plan?.steps = steps(resumes: latest.canResume, finishes: input.prepare != true)
+            if input.apiToken == true { plan?.steps.append("replace the API token on every node; the old one is refused at once") }
             output.plan = plan
             return output
         }
         if !latest.canResume { _ = try await context.submit(begin) }
-        try await require(.adopt(generation: generation, isFinished: false), of: members, in: context)
+        let adopted: [RotationStatus] = try await require(.adopt(generation: generation, isFinished: false), of: members, in: context)
+        output.authority = adopted.lazy.compactMap(\.newestAuthority).first
+        output.formerAuthorities = answers.statuses.lazy.compactMap(\.trustedAuthorities).first
         let authority: String = "certificates/authority.crt from node.state_dir"
         guard input.prepare != true else {
             output.summary = "rotation \(generation) is prepared: the old cluster secret and the old CA are still accepted"
@@ -73,11 +94,20 @@ package enum SecretsRotateOperation: CatalogueOperation {
         output.warnings += await ask(.adopt(generation: generation, isFinished: true), of: members, in: context).failures
         output.finished = true
         output.summary = "rotation \(generation) is finished: the old cluster secret, service passwords and CA are no longer accepted"
-        output.next = [
-            "replace the API token on every node and run `pgbastion config reload --all`: the old one still works for the API, "
-                + "and new nodes can join only with a new one",
-            "give clients that verify certificates \(authority)",
-        ]
+        output.next = ["give other clients that verify certificates \(authority)"]
+        guard input.apiToken == true else {
+            output.next.append("the API token still works: `pgbastion secrets rotate --api-token` replaces it too")
+            return output
+        }
+        let replacement: TokenReplacement = TokenReplacement()
+        let failures: [String] = await replacement.install(on: members, in: context)
+        (output.apiToken, output.formerTokenDigests) = (replacement.token, Set(answers.statuses.compactMap(\.tokenDigest)).sorted())
+        output.finished = failures.isEmpty
+        output.warnings += failures.map { "the old API token still works on \($0)" }
+        output.next.append(
+            failures.isEmpty
+                ? "give other clients the new API token: it is in api.auth_token_file on every node"
+                : "run `pgbastion secrets rotate --api-token` again")
         return output
     }
 
@@ -124,13 +154,14 @@ package enum SecretsRotateOperation: CatalogueOperation {
         return answers
     }
 
+    @discardableResult
     private static func require(_ question: RotationQuestion, of members: [NodeName], in context: OperationContext)
-        async throws(BastionError)
+        async throws(BastionError) -> [RotationStatus]
     {
-        let failures: [String] = await ask(question, of: members, in: context).failures
-        guard !failures.isEmpty else { return }
+        let answers: Answers = await ask(question, of: members, in: context)
+        guard !answers.failures.isEmpty else { return answers.statuses }
         throw BastionError(
-            .incomplete, "the rotation has begun, but could not be finished: \(failures.joined(separator: "; "))",
+            .incomplete, "the rotation has begun, but could not be finished: \(answers.failures.joined(separator: "; "))",
             detail: "The cluster works, and still accepts the old cluster secret and the old CA.",
             hint: "run `pgbastion secrets rotate` again when every member is back")
     }

@@ -2,10 +2,11 @@ import Bastion
 import ClusterModel
 import CommandLineInterface
 import Diagnostics
+import FoundationEssentials
 import LocalNode
 import Operations
 
-/// What the client does itself for `doctor`, `upgrade-check` and `hba set`.
+/// What the client does itself for `doctor`, `upgrade-check`, `hba set` and `secrets rotate`.
 extension ClientPart {
     /// `--pre` asks no daemon; without a daemon the part about this machine still works.
     static let doctor = ClientPart(
@@ -32,4 +33,20 @@ extension ClientPart {
 
     static let accessRules = ClientPart(
         operation: "hba.set", prepare: { input, _ throws(BastionError) in try AccessRuleInput.readingFiles(of: input) })
+
+    static let rotation: ClientPart = {
+        var part: ClientPart = ClientPart(operation: SecretsRotateOperation.definition.name)
+        part.finish = { answer in
+            do throws(BastionError) {
+                var output = try JSONText.decode(SecretsRotateOperation.Output.self, from: try answer.get())
+                let changed = try ContextRotation(contexts: ContextFile.path(ProcessInfo.processInfo.environment), rotation: output).apply()
+                guard !changed.isEmpty else { return }
+                output.summary += "; updated context \(changed.joined(separator: ", "))"
+                answer.data = try JSONText.value(of: output)
+            } catch {
+                answer.warnings.append("the contexts on this machine were not updated: \(error)")
+            }
+        }
+        return part
+    }()
 }
