@@ -49,6 +49,7 @@ jobs:
             pgbastion runbook plan "$name" --dir runbooks --params-file "$params" --state runbooks/state.json \
               -o json --out "runbooks/plans/$name.json" || test "$?" = 2
           done
+          git add --intent-to-add runbooks  # a plan that was never committed is a difference too
           git diff --exit-code -- runbooks/plans
 
       - uses: actions/upload-artifact@v4

@@ -16,7 +16,7 @@ package enum WaitOperation: CatalogueOperation {
         }
         package var conditions: [Condition]
         package var elapsedSeconds: Double
-        package var text: String { conditions.map { "\($0.text): \($0.actual)" }.joined(separator: "\n") }
+        package var text: String { conditions.map { $0.text == $0.actual ? $0.text : "\($0.text): \($0.actual)" }.joined(separator: "\n") }
     }
 
     package static let definition = OperationDefinition(

@@ -55,7 +55,7 @@ extension DiagnosisCheck {
             guard !ports.isEmpty else { return .skipped("the ports are not known") }
             let silent = ports.filter { $0.state != .listening }
             return silent.isEmpty
-                ? .ok("ports \(ports.map { "\($0.port)" }.joined(separator: " and ")) listen")
+                ? .ok("ports \(Set(ports.map { "\($0.port)" }).sorted().joined(separator: " and ")) listen")
                 : .fail("nothing listens on \(silent.map { "\($0.key) \($0.port)" }.joined(separator: ", "))")
         },
         DiagnosisCheck(

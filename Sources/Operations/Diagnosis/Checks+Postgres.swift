@@ -276,7 +276,7 @@ extension DiagnosisCheck {
             hint: "`pgbastion node restart NODE --daemon`: PostgreSQL keeps running"
         ) { facts in
             guard let isInstalled = facts.machine.daemonIsInstalled else { return .skipped("no daemon reported its program") }
-            return isInstalled ? .ok("it does") : .fail("the daemon still runs version \(facts.version) from before an upgrade")
+            return isInstalled ? .ok("the daemon runs the installed program") : .fail("the daemon still runs version \(facts.version) from before an upgrade")
         },
         machine(
             "upgrade", "server_restarted", .warning, asks: "PostgreSQL runs the program that is installed",
@@ -284,7 +284,7 @@ extension DiagnosisCheck {
         ) { facts in
             guard facts.kind == .data else { return .skipped("this node is a witness") }
             guard let isInstalled = facts.postgres?.serverIsInstalled else { return .skipped("the server's process could not be seen") }
-            return isInstalled ? .ok("it does") : .fail("PostgreSQL still runs the program from before an upgrade")
+            return isInstalled ? .ok("PostgreSQL runs the installed program") : .fail("PostgreSQL still runs the program from before an upgrade")
         },
         DiagnosisCheck(
             "upgrade", "feature_level", .info, needs: .daemon, topics: [.raft], asks: "the cluster uses no feature this node lacks",

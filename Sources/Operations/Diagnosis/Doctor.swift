@@ -15,7 +15,8 @@ package enum DoctorOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "doctor", summary: "diagnose the node and the cluster",
         discussion: """
-            Each check is ok, failed, or skipped with a reason; a check that could not run is never ok. Exits 0 if nothing failed, else \
+            Prints the failed checks and counts the others; with categories or `-o wide` it prints every check. A check that could not \
+            run is skipped, never ok. Exits 0 if nothing failed, else \
             2. Failed checks of severity info do not count. Without a daemon, only the local checks run. Categories: \
             \(DiagnosisCheck.categories.joined(separator: ", ")).
             """,
@@ -51,7 +52,7 @@ package enum DoctorOperation: CatalogueOperation {
                 results.append(result)
             }
         }
-        return DoctorReport(results, nagios: input.nagios == true)
+        return DoctorReport(results, asked: input)
     }
 
     /// The part that needs no daemon, on this machine.
@@ -59,7 +60,7 @@ package enum DoctorOperation: CatalogueOperation {
     /// - Parameter reason: Why no daemon answered; nil with `pre`, which asks none.
     package static func offline(_ input: Input, _ diagnosis: NodeDiagnosis, reason: String?) throws(BastionError) -> DoctorReport {
         let subject = DiagnosisSubject(diagnosis: diagnosis)
-        var report = DoctorReport(try selected(input).map { $0.result(on: subject) }, nagios: input.nagios == true)
+        var report = DoctorReport(try selected(input).map { $0.result(on: subject) }, asked: input)
         report.daemon = reason
         return report
     }
@@ -117,15 +118,18 @@ package struct DoctorReport: OperationOutput {
     /// Why no daemon was asked; null when one answered.
     @Nullable package var daemon: String?
     package var nagios: Bool
+    /// Categories were named. Absent from older versions.
+    package var filtered: Bool?
 
-    init(_ results: [DiagnosisResult], nagios: Bool) {
+    init(_ results: [DiagnosisResult], asked input: DoctorOperation.Input) {
         let byID = Dictionary(grouping: results, by: \.id)
         categories = DiagnosisCheck.categories.compactMap { name in
             let checks = DiagnosisCheck.all.filter { $0.category == name }.flatMap { byID[$0.id] ?? [] }
             return checks.isEmpty ? nil : Category(name: name, checks: checks)
         }
         ok = !results.contains { $0.result == .fail && $0.severity != .info }
-        self.nagios = nagios
+        nagios = input.nagios == true
+        filtered = input.categories?.isEmpty == false
         daemon = nil
     }
 
@@ -141,8 +145,9 @@ package struct DoctorReport: OperationOutput {
         let severalNodes = Set(results.compactMap(\.node)).count > 1
         var lines: [String] = []
         for category in categories {
-            lines.append(category.name)
-            for check in category.checks { lines += show(check, withNode: severalNodes, wide: wide) }
+            let shown = category.checks.filter { wide || filtered == true || $0.result == .fail }
+            if !shown.isEmpty { lines.append(category.name) }
+            for check in shown { lines += show(check, withNode: severalNodes, wide: wide) }
         }
         let count = { (result: DiagnosisResult.Result) in results.count { $0.result == result } }
         let found = DiagnosisCheck.Severity.allCases.compactMap { severity -> String? in
@@ -151,7 +156,7 @@ package struct DoctorReport: OperationOutput {
         }
         lines.append(
             (["\(count(.ok)) ok"] + found + ["\(count(.skipped)) skipped"]).joined(separator: ", ")
-                + (daemon.map { "; no daemon: \($0)" } ?? ""))
+                + (wide || filtered == true ? "" : " (-o wide lists all)") + (daemon.map { "; no daemon: \($0)" } ?? ""))
         return lines.joined(separator: "\n")
     }
 

@@ -135,7 +135,9 @@ package struct PgconfigChange: Sendable {
             var output = PgconfigOutput(view)
             output.plan = plan
             output.plan?.steps = plan.steps.map { redacted(step: $0, view) }
-            output.plan?.checks.append(PlanCheck("pgconfig.allowed", true, or: ""))
+            let skipped = PostgresParameterRules.refusal(set: Set(set.keys), unset: Set(unset), overrides: [])
+            output.plan?.checks.append(
+                PlanCheck("pgconfig.allowed", skipped == nil, overridable: skipped != nil, or: skipped?.message ?? ""))
             return output
         }
         return await outcome(before: view, changed: !reply.alreadySo, context)

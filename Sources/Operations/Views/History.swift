@@ -48,7 +48,7 @@ package enum HistoryOperation: CatalogueOperation {
         let operations = finished.map { operation in
             Output.Change(
                 at: operation.finishedAt ?? operation.startedAt, kind: operation.kind, from: operation.from,
-                to: operation.to, timeline: operation.newTimeline, lsn: operation.lsn, reason: operation.message,
+                to: operation.to, timeline: operation.newTimeline, lsn: operation.lsn, reason: reason(of: operation),
                 lostBytesMax: operation.lostBytesMax)
         }
         // Older ones are known only from the timelines they began.
@@ -64,6 +64,16 @@ package enum HistoryOperation: CatalogueOperation {
                 lsn: nil, reason: "\(plan.action.text), scheduled for \(plan.beginText): \(plan.message)", lostBytesMax: nil)
         }
         return Output(changes: Array((operations + older + refused).sorted { $0.at > $1.at }.prefix(limit)))
+    }
+
+    /// An automatic failover keeps its cause in its first phase.
+    private static func reason(of operation: OperationView) -> String {
+        guard operation.kind == "failover" || operation.kind == "switchover" else { return operation.message }
+        guard operation.isAutomatic != false else { return "requested by an operator; \(operation.message)" }
+        guard let cause = operation.phases.first?.detail, !cause.isEmpty else { return operation.message }
+        // The replicated text has to be the same on every version, so it is explained here.
+        if cause.hasPrefix("the lease of") { return "\(cause): its machine, network or daemon stopped answering" }
+        return cause.hasSuffix("released its lease") ? "\(cause): it was shut down or fenced" : cause
     }
 }
 
