@@ -73,8 +73,8 @@ let package = Package(
         .target(
             name: "RunbookHost",
             dependencies: [
-                "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "Diagnostics", "Digests", "FailoverCore", "HTTPAPI",
-                "Host", "LocalNode", "LocalSandbox", "Operations", "PatroniMigration", "PostgresControl", "RaftCore", "RaftIO",
+                "AccessRules", "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "Diagnostics", "Digests", "FailoverCore",
+                "HTTPAPI", "Host", "LocalNode", "LocalSandbox", "Operations", "PatroniMigration", "PostgresControl", "RaftCore", "RaftIO",
                 "Recovery", "Runbooks",
             ],
             swiftSettings: compact),

@@ -29,6 +29,9 @@ steps:
     undo: none
   - { id: look, run: doctor, with: { categories: [ cluster, raft, replication ] } }
   - { id: resume, run: resume, undo: none }
+  - id: recovered
+    title: A server that stayed stopped during the pause starts now
+    wait: { until: { check: cluster.healthy }, timeout: 10m }
 postconditions:
   - { id: not-paused-after, check: not_paused }
   - { id: healthy-after, check: cluster.healthy }

@@ -33,7 +33,8 @@ steps:
         result: { equals: fail }
         id: { in: [ upgrade.step, upgrade.config_version, upgrade.state_schema, upgrade.protocol, upgrade.postgres_version ] }
   - { id: backup, run: backup.create, with: { series: pre-upgrade }, undo: none }
-  - { id: verify, run: backup.verify, with: { archive: [ "${steps.backup.id}" ], level: full } }
+  # On a workstation without --ssh, a node has made the backup and has verified it there.
+  - { id: verify, run: backup.verify, with: { archive: [ "${steps.backup.id}" ], level: full }, when: { value: "${run.local_node}", exists: true } }
 postconditions:
   - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, hint: "Run `pgbastion upgrade-check`." }
   - { id: backup-fresh, check: backup.fresh, with: { max_age: 1h } }

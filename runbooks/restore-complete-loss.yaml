@@ -117,7 +117,7 @@ steps:
           remote:
             - { run: machine.stop, with: { node: "${node.name}" } }
             - { run: machine.reset, with: { node: "${node.name}", unless_member: true } }
-            - { run: machine.join, with: { node: "${node.name}", backup: "${params.backup}" } }
+            - { run: machine.join, with: { node: "${node.name}" } }
             - { run: machine.start, with: { node: "${node.name}", enable: true } }
           simulate:
             - { path: "local.members[name=${node.name}].reachable", set: true }
@@ -150,6 +150,14 @@ steps:
         path: "nodes[*]"
         none: { name: { in: "${params.nodes}" }, healthy: { equals: false } }
       timeout: 12h
+  - id: context
+    title: A restore on new machines has made a new API token and CA
+    when: { value: "${run.local_node}", not_equals: here }
+    manual:
+      instructions: "Here: `pgbastion context remove`, then `pgbastion context add` with a copy of the API token of ${vars.here}."
+      remote: [ { run: machine.context, with: { node: "${vars.here}" } } ]
+    undo: none
+    on_failure: continue
   - { id: examine, run: doctor, with: { categories: [ cluster, raft, replication ] }, on_failure: continue }
 postconditions:
   - { id: has-leader, that: { path: raft.leader, exists: true } }

@@ -35,10 +35,7 @@ package struct AllNodesBackup: Sendable {
             connection.note("backing up on \(node)")
             var row = BackupCreateOutput.Node(node: node)
             do throws(BastionError) {
-                let answer = try await connection.invoke(
-                    BackupOnNodeOperation.definition.name, input: ["node": .string(node), "options": .array(options.map { .string($0) })],
-                    timeout: BackupOnNodeOperation.timeout + .seconds(10))
-                let stored = try JSONText.decode(BackupCreateOutput.self, from: answer)
+                let stored = try await store(on: node)
                 (row.id, row.path, row.copies) = (stored.id, stored.path, stored.copies)
                 output.warnings += stored.warnings.map { "\(node): \($0)" }
             } catch {
@@ -58,6 +55,13 @@ package struct AllNodesBackup: Sendable {
         output.verified = failures.isEmpty
         output.durationSeconds = (ContinuousClock.now - began).inSeconds
         return output
+    }
+
+    package func store(on node: String) async throws(BastionError) -> BackupCreateOutput {
+        let answer = try await connection.invoke(
+            BackupOnNodeOperation.definition.name, input: ["node": .string(node), "options": .array(options.map { .string($0) })],
+            timeout: BackupOnNodeOperation.timeout + .seconds(10))
+        return try JSONText.decode(BackupCreateOutput.self, from: answer)
     }
 
     /// The daemon's side. The backup runs in a child process, so that a stalled backup disk cannot block the daemon.

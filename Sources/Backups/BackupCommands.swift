@@ -15,6 +15,8 @@ package struct BackupCommands: Sendable {
     package let connect: @Sendable () throws(BastionError) -> any OperationInvoker
     /// Progress, notes and warnings for people.
     package let note: @Sendable (String) -> Void
+    /// The run that has locked the cluster, if this is one of its steps.
+    package var lock: (runID: String, fencing: UInt64)?
     /// Told of every point of the write protocol of a backup at which a crash is tested.
     package var passed: @Sendable (BackupStep) -> Void = { _ in }
 

@@ -7,8 +7,15 @@ package struct BackupConnection: Sendable {
 
     package let connect: @Sendable () throws(BastionError) -> any OperationInvoker
     /// Limit: how long each request is retried.
-    var leaderWait: Duration = .seconds(20)
-    package var note: @Sendable (String) -> Void = { _ in }
+    var leaderWait: Duration
+    package var note: @Sendable (String) -> Void
+
+    package init(
+        connect: @escaping @Sendable () throws(BastionError) -> any OperationInvoker, leaderWait: Duration = .seconds(20),
+        note: @escaping @Sendable (String) -> Void = { _ in }
+    ) {
+        (self.connect, self.leaderWait, self.note) = (connect, leaderWait, note)
+    }
 
     package func invoke(_ operation: String, input: JSONValue = .object([]), timeout: Duration = .seconds(10)) async throws(BastionError)
         -> JSONValue

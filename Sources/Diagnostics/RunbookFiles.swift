@@ -11,11 +11,18 @@ package enum RunbookFiles {
     static let installed = ["/etc/pgbastion/runbooks.d", "/usr/share/pgbastion/runbooks", "/usr/local/share/pgbastion/runbooks"]
     /// Where runbooks are looked for, beside `--dir`.
     package static let directories = installed + ["runbooks"]
+    /// Stands for the runbooks in the program, which count only where none of `directories` has them.
+    private static let builtIn: String = "(built in)"
 
     package static var sources: RunbookSources {
         RunbookSources(
-            directories: directories, list: { Files.names(in: $0) }, read: { path throws(BastionError) in try read(path) },
+            directories: directories + [builtIn], list: { names(in: $0) }, read: { path throws(BastionError) in try read(path) },
             parse: { parse($0) })
+    }
+
+    private static func names(in directory: String) -> [String] {
+        guard directory == builtIn else { return Files.names(in: directory) }
+        return Array(Set(BuiltInRunbooks.files.keys).subtracting(directories.flatMap(Files.names)))
     }
 
     /// Limit: so many errors are told to `doctor`.
@@ -46,6 +53,7 @@ package enum RunbookFiles {
     private static let largest = 8 << 20
 
     private static func read(_ path: String) throws(BastionError) -> [UInt8] {
+        if path.hasPrefix(builtIn + "/"), let text = BuiltInRunbooks.files[Paths.name(of: path)] { return Array(text.utf8) }
         let bytes: [UInt8]
         do { bytes = try Files.bytes(of: path, limit: largest + 1) } catch {
             if error.number == ENOENT { throw BastionError(.notFound, "there is no file \"\(path)\"") }

@@ -47,19 +47,8 @@ struct ArchivedSite: Sendable {
     /// The archived configuration for `node`, without what applied only to the machine that made the backup.
     package func configuration(node: String, address: String, path: String) -> ConfigurationText {
         var text = configuration
-        if let former = text["node.address"] { text.replaceBindAddress(former, with: address) }
-        if node != manifest.source.node { text.removeKeys(startingWith: "node.tags.") }
-        // The target of an earlier point-in-time recovery must not limit this one.
-        for prefix in ["postgresql.bootstrap.recovery_target", "postgresql.bootstrap.backup", "cluster.peers", "raft.join"] {
-            text.removeKeys(startingWith: prefix)
-        }
+        text.adapt(toNode: node, address: address, path: path, keepsTags: node == manifest.source.node)
         text["cluster.name"] = manifest.cluster.name
-        text["node.name"] = node
-        text["node.address"] = address
-        text["raft.bootstrap"] = "false"
-        text["raft.previous_secret_file"] = nil
-        text["api.auth_token"] = nil
-        text["api.auth_token_file"] = text["api.auth_token_file"] ?? Paths.enclosingDirectory(of: path) + "/api-token"
         return text
     }
 

@@ -8,16 +8,13 @@ import Runbooks
 /// The outside of a real run: daemons over their API, this machine, a person, and the journal's file.
 final class LiveWorld: RunWorld {
     package struct Means: Sendable {
-        /// A way to the daemons of a context; nil: those the command addresses.
-        var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
-        var local: LocalExecutor
+        var access: RunAccess
         var console: RunConsole
-        /// Reads what this machine itself is, for offline runbooks; nil: not wanted.
-        var localState: LocalStateReader?
         /// What stands for a person in a sandbox.
         var hands: (any ManualHands)?
-        /// nil unless the operator allowed `--ssh`.
-        package var ssh: SSHDestinations?
+
+        var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker { access.connect }
+        var local: LocalExecutor { access.local }
     }
 
     let means: Means
@@ -67,8 +64,12 @@ final class LiveWorld: RunWorld {
         let key = context ?? ""
         // A state document serves for at most 2 s; within one decision it is the same.
         if let cached, cached.context == key, cached.at.duration(to: .now) < .milliseconds(500) { return .success(cached.document) }
-        var answer = await invoke("state.export", .object([]), context: context, timeout: .seconds(10))
-        if context == nil, let local = means.localState { answer = await local.completed(answer) }
+        let answer: Result<JSONValue, BastionError>
+        if context == nil, means.access.states.offline != nil {
+            do throws(BastionError) { answer = .success(try await means.access.states.state()) } catch { answer = .failure(error) }
+        } else {
+            answer = await invoke("state.export", .object([]), context: context, timeout: .seconds(10))
+        }
         if case .success(let document) = answer { cached = (.now, key, document) }
         return answer
     }
@@ -84,11 +85,11 @@ final class LiveWorld: RunWorld {
             result = await onMachine(request)
         } else if LocalExecutor.serves(request.invocation.operation) {
             let invocation = SurvivorReports(directory: folder.path).adding(to: request.invocation)
-            let local = await means.local.result(of: invocation, node: means.hands?.localNode)
+            let local = await means.local.result(of: invocation, node: means.hands?.localNode, request: request, fencing: fencing)
             // The other local operations print advice for an operator who works without a runbook.
             if case .success(let output) = local {
                 let hasAdvice = request.isMutating && !["backup.", "archive.", "postgres."].contains { invocation.operation.hasPrefix($0) }
-                let lines = output.text.split(separator: "\n").filter { !hasAdvice || $0.hasPrefix("data: ") }
+                let lines = output.text.split(separator: "\n").filter { hasAdvice ? $0.hasPrefix("data: ") : !$0.hasPrefix("next: ") }
                 if !lines.isEmpty { show(text: lines.joined(separator: "\n"), of: request) }
                 // The lock ended with the cluster that was replaced; the next change takes the new cluster's.
                 if invocation.operation == RecoveryOperations.restoreBootstrap.name { fencing = nil }
@@ -109,14 +110,17 @@ final class LiveWorld: RunWorld {
         return result
     }
 
+    private func machines(context: String?) async -> MachineExecutor? {
+        var states = [RunEvidence(folder: folder).stateBefore].compactMap { context == nil ? $0 : nil }
+        if case .success(let known) = await state(context: context) { states.insert(known, at: 0) }
+        return means.access.machines(states: states)
+    }
+
     private func onMachine(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
-        guard let ssh = means.ssh else { return .failure(BastionError(.usage, "\(request.invocation.operation) needs --ssh")) }
-        var document = JSONValue.object([])
-        if case .success(let known) = await state(context: request.context) { document = known }
+        guard let executor = await machines(context: request.context) else {
+            return .failure(BastionError(.usage, "\(request.invocation.operation) needs --ssh"))
+        }
         defer { cached = nil }
-        let executor = MachineExecutor(
-            destinations: ssh, configurationPath: means.local.configurationPath(nil), directory: folder.path, state: document,
-            initialState: RunEvidence(folder: folder).stateBefore)
         if executor.restartsThroughDaemon(request.invocation) {
             let input = JSONValue.record([("node", .optional(request.invocation.text("node"))), ("daemon", .bool(true))])
             let answer = await invoke("node.restart", input, context: request.context, timeout: request.timeout, key: request.key)
@@ -128,7 +132,7 @@ final class LiveWorld: RunWorld {
             }
         }
         do throws(BastionError) {
-            let output = try await executor.perform(request.invocation, timeout: request.timeout)
+            let output = try await executor.perform(request, reports: SurvivorReports(directory: folder.path))
             show(text: output["output"]?.string ?? "", of: request)
             return .success(output)
         } catch {
@@ -181,6 +185,15 @@ final class LiveWorld: RunWorld {
     }
 
     package func outcome(of request: StepRequest) async -> KeyOutcome {
+        if MachineOperations.contains(request.invocation.operation) {
+            guard let executor = await machines(context: request.context), !executor.restartsThroughDaemon(request.invocation) else {
+                return .neverHeard
+            }
+            return await executor.outcome(of: request, reports: SurvivorReports(directory: folder.path))
+        }
+        if let site = means.local.site, request.isMutating, LocalExecutor.serves(request.invocation.operation) {
+            return await site.outcome(of: request)
+        }
         guard Catalogue.operation(named: request.invocation.operation) != nil, !LocalExecutor.serves(request.invocation.operation) else {
             return .unknown
         }
@@ -295,8 +308,12 @@ final class LiveWorld: RunWorld {
             if !entry.isPass { console.note("\(phase) \(entry.id) (\(entry.level)): \(VisibleText.line(entry.message))") }
         case .started(let step, let title):
             summary.step = step.path
-            console.note(
-                "\(step.phase == .step ? "" : "\(step.phase.rawValue) ")\(step.path)\(step.item.map { "[\($0)]" } ?? ""): \(title)")
+            let name = "\(step.phase == .step ? "" : "\(step.phase.rawValue) ")\(step.path)\(step.item.map { "[\($0)]" } ?? "")"
+            let isUntitled = title == step.path.split(separator: "/").last.map(String.init)
+            // Its instructions or its remote operations follow.
+            if isUntitled, step.kind == "manual" { return }
+            let what = isUntitled ? step.operation ?? step.kind : title
+            console.note(VisibleText.line("\(name): \(what)\(step.place.map { " (\($0.text))" } ?? "")"))
         case .ended(let step) where step.phase == .remote:
             if step.outcome != "succeeded" { console.note("  \(step.outcome): \(VisibleText.line(step.message))") }
         case .ended(let step):

@@ -32,14 +32,30 @@ struct LocalStateReader: Sendable {
                 document.setMember("backup", standing)
             }
         case .failure(let error):
-            guard let name = NodeName(local["node"]?.string ?? "") ?? NodeName("localhost") else { return .failure(error) }
-            var view = ClusterView(node: name, clusterName: clusterName, version: BuildInformation.version)
-            view.capturedAt = Timestamp.text(milliseconds: wallClockMilliseconds())
-            document = view.stateDocument
-            if let standing = await archives.backupStanding(now: view.capturedAt) { document.setMember("backup", standing) }
+            guard let unknown = Self.stateWithoutDaemon(node: local["node"]?.string ?? "", clusterName: clusterName) else {
+                return .failure(error)
+            }
+            document = unknown
+            if let standing = await archives.backupStanding(now: unknown["captured_at"]?.string ?? "") {
+                document.setMember("backup", standing)
+            }
         }
         document.setMember("local", local)
         return .success(document)
+    }
+
+    /// Of a machine on which pgbastion is not installed.
+    static func stateOfBareMachine(named node: String) throws(BastionError) -> JSONValue {
+        guard var state = stateWithoutDaemon(node: node, clusterName: "main") else { throw BastionError(.internal, "no node name") }
+        state.setMember("local", document(node: node, isConfigurationValid: nil))
+        return state
+    }
+
+    private static func stateWithoutDaemon(node: String, clusterName: String) -> JSONValue? {
+        guard let name = NodeName(node) ?? NodeName("localhost") else { return nil }
+        var view = ClusterView(node: name, clusterName: clusterName, version: BuildInformation.version)
+        view.capturedAt = Timestamp.text(milliseconds: wallClockMilliseconds())
+        return view.stateDocument
     }
 
     private var clusterName: String {
@@ -51,20 +67,20 @@ struct LocalStateReader: Sendable {
 
     package func read() async -> JSONValue {
         do throws(BastionError) {
-            guard Files.isReachable(configurationPath) else { return document(nil) }
+            guard Files.isReachable(configurationPath) else { return Self.document(node: fallbackName, isConfigurationValid: nil) }
             // Without the token file the configuration is invalid, as for the daemon, but still says where to look.
             let isValid = ConfigurationEntry.validate(configurationPath).errors.isEmpty
             let site = try RecoverySite(configurationPath: configurationPath, tokenFiles: isValid ? .standard : .skip)
             return await read(site, isConfigurationValid: isValid)
         } catch {
-            return document(false)
+            return Self.document(node: fallbackName, isConfigurationValid: false)
         }
     }
 
     /// Without a readable configuration little is known.
-    private func document(_ isConfigurationValid: Bool?) -> JSONValue {
+    private static func document(node: String, isConfigurationValid: Bool?) -> JSONValue {
         .record([
-            ("node", .string(fallbackName)), ("daemon_running", .bool(false)), ("guard_running", .bool(false)),
+            ("node", .string(node)), ("daemon_running", .bool(false)), ("guard_running", .bool(false)),
             ("config_valid", isConfigurationValid.map { .bool($0) } ?? .null), ("ports_free", .bool(true)), ("clock_synchronised", .null),
             ("data_dir", .string("missing")), ("cluster_id", .null), ("epoch", .null), ("last_term", .null), ("last_index", .null),
             ("postgres", .null), ("members", .array([])),

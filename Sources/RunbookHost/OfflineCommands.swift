@@ -14,7 +14,7 @@ package struct OfflineCommands: Sendable {
         var run: () async throws(BastionError) -> OperationResult
     }
 
-    private let backups: BackupCommands
+    var backups: BackupCommands
 
     package init(
         configurationPath: String, connect: @escaping @Sendable () throws(BastionError) -> any OperationInvoker,

@@ -10,7 +10,9 @@ struct ReadOnlySteps: Sendable {
     var local: LocalExecutor
 
     package func run(_ request: StepRequest) async -> Result<JSONValue, BastionError> {
-        if LocalExecutor.serves(request.invocation.operation) { return await local.run(request.invocation, node: nil) }
+        if LocalExecutor.serves(request.invocation.operation) {
+            return await local.result(of: request.invocation, node: nil, request: request).map(\.data)
+        }
         do throws(BastionError) {
             if request.invocation.operation == "doctor", request.context == nil { return .success(try await doctor(request)) }
             return .success(try await askDaemon(request))
@@ -29,11 +31,14 @@ struct ReadOnlySteps: Sendable {
         return try await connect(request.context).invoke(call).get()
     }
 
-    /// Without a daemon, the checks of this machine still run.
+    /// Without a daemon, the checks of the run's site still run.
     private func doctor(_ request: StepRequest) async throws(BastionError) -> JSONValue {
         do throws(BastionError) { return try await askDaemon(request) } catch {
             let input = try JSONText.decode(DoctorOperation.Input.self, from: request.invocation.arguments)
             guard error.code == .unavailable, input.node == nil, input.all != true else { throw error }
+            if let site = local.site {
+                return try await site.ask(.diagnose(input: request.invocation.arguments.jsonText, reason: error.message))
+            }
             return try await DiagnosisEntry.doctor(input, path: local.configurationPath(nil), reason: error.message)
         }
     }

@@ -16,6 +16,8 @@ package struct RunbookRunner: Sendable {
     package var library: [String: LoadedRunbook]
     /// Set by `--ssh`: manual steps run their remote operations.
     package var ssh: SSHDestinations?
+    /// Set by `--on`.
+    package var siteNode: String?
     var hands: (any ManualHands)?
     /// Of the node on which offline operations are carried out, when it is not this machine's own.
     var siteConfiguration: String?
@@ -40,6 +42,9 @@ package struct RunbookRunner: Sendable {
             return "/var/lib/pgbastion"
         }
     }
+
+    /// It has no node's configuration, or none that this user may read.
+    var isWorkstation: Bool { configurationPath == NodeConfiguration.defaultPath && !Files.isReadable(configurationPath) }
 
     /// What is asked for beside the runbook and its parameters.
     package struct Options: Sendable {
@@ -67,37 +72,42 @@ package struct RunbookRunner: Sendable {
     package func plan(
         _ runbook: LoadedRunbook, given: [String: JSONValue], state recorded: JSONValue?, withTimes: Bool
     ) async throws(BastionError) -> RunPlan {
-        let state: JSONValue
-        var liveRead: RunPlan.LiveRead?
+        let given = Self.withAbsolutePaths(given, runbook: runbook.runbook)
         if let recorded {
-            state = recorded
-        } else {
-            state = try await liveState(runbook)
-            let steps = ReadOnlySteps(connect: connect, local: localExecutor(configurationPath))
-            liveRead = { await steps.run($0) }
+            return try await RunPlan.make(try order(runbook, runID: "plan", given: given, state: recorded), state: recorded, withTimes: withTimes)
         }
-        let order = try order(runbook, runID: "plan", given: given, state: state)
-        return try await RunPlan.make(order, state: state, withTimes: withTimes, liveRead: liveRead)
+        let (access, state) = try await RunAccess.starting(runbook.runbook, given: given, runner: self)
+        var order = try order(runbook, runID: "plan", given: given, state: state)
+        order.site = access.site
+        return try await checkedPlan(of: &order, access: access, state: state, withTimes: withTimes, readsLive: true)
     }
 
-    /// The live state document.
-    private func liveState(_ runbook: LoadedRunbook) async throws(BastionError) -> JSONValue {
-        let reader = StateFetcher(connect: connect, local: localReader(for: runbook))
-        return try await reader.state()
+    /// Also gives the order the needs that were checked.
+    private func checkedPlan(
+        of order: inout RunOrder, access: RunAccess, state: JSONValue, withTimes: Bool = false, readsLive: Bool
+    ) async throws(BastionError) -> RunPlan {
+        let steps = ReadOnlySteps(connect: access.connect, local: access.local)
+        let liveRead: RunPlan.LiveRead = { await steps.run($0) }
+        var plan = try await RunPlan.make(order, state: state, withTimes: withTimes, liveRead: readsLive ? liveRead : nil)
+        order.needs = await RunNeeds(access: access, state: state, requests: plan.requests).check(overrides: order.overrides)
+        plan.add(needs: order.needs)
+        return plan
     }
 
-    /// nil: the runbook needs a working cluster, and sees nothing of this machine.
-    private func localReader(for runbook: LoadedRunbook) -> LocalStateReader? {
-        guard runbook.runbook.metadata.scope == .offline else { return nil }
-        let site = siteConfiguration ?? configurationPath
-        return LocalStateReader(
-            configurationPath: site, fallbackName: hands?.localNode ?? RunbookRunner.hostName(), archives: localExecutor(site))
+    /// A run may be resumed in another directory.
+    private static func withAbsolutePaths(_ given: [String: JSONValue], runbook: Runbook) -> [String: JSONValue] {
+        var all = given
+        for name in runbook.parameters.filter({ $0.kind == .path }).map(\.name.value) {
+            if let path = given[name]?.string, path.hasPrefix("./") || path.hasPrefix("../") { all[name] = .string(Paths.absolute(path)) }
+        }
+        return all
     }
 
     package func start(_ runbook: LoadedRunbook, given: [String: JSONValue], _ options: Options) async throws(BastionError) -> Finished {
-        let given = try await completed(given, runbook.runbook)
-        let state = try await liveState(runbook)
+        let given = Self.withAbsolutePaths(try await completed(given, runbook.runbook), runbook: runbook.runbook)
+        let (access, state) = try await RunAccess.starting(runbook.runbook, given: given, runner: self)
         var order = try order(runbook, runID: newRunID(runbook.name), given: given, state: state)
+        order.site = access.site
         if let plan = options.plan {
             let differences = RunPlan.differences(plan: plan, runbook: runbook, state: state, params: order.params, usesSSH: order.usesSSH)
             guard differences.isEmpty else {
@@ -116,14 +126,16 @@ package struct RunbookRunner: Sendable {
                 .usage, "runbook \"\(runbook.name)\" has no step \"\(step)\"",
                 hint: NameSuggestion.hint(for: step, among: runbook.runbook.allSteps.map(\.id.value)))
         }
-        if console.isInteractive, !console.assumesYes, !console.answersItself, runbook.runbook.metadata.risk.value != .reads {
+        if !console.answersItself, runbook.runbook.metadata.risk.value != .reads {
+            // Which machines the steps mean may depend on what the first steps read.
+            let plan = try await checkedPlan(of: &order, access: access, state: state, readsLive: order.usesSSH)
             // What the first question is about; the last line would say that nothing was changed.
-            let plan = try await RunPlan.make(order, state: state).text.split(separator: "\n").dropLast()
-            console.note(plan.joined(separator: "\n"))
+            let lines = plan.text.split(separator: "\n").dropLast()
+            if console.isInteractive, !console.assumesYes { console.note(lines.joined(separator: "\n")) }
         }
         let folder = try RunFolder(root: root, run: order.runID)
         try RunEvidence(folder: folder).saveStart(order: order, state: state, reviewedPlan: options.plan)
-        return try await carryOut(order, in: folder)
+        return try await carryOut(order, in: folder, access: access)
     }
 
     private func order(
@@ -152,7 +164,7 @@ package struct RunbookRunner: Sendable {
     // MARK: Going on
 
     package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
-        let found = try await locator.find(runID: runID)
+        let found = try await locator(runID: runID).find(runID: runID)
         var order = try RunContinuation(journal: found.journal)
             .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
         order.allowsExec = allowsExec
@@ -165,7 +177,11 @@ package struct RunbookRunner: Sendable {
         if case .resume = mode, order.beganWithSSH, !order.usesSSH {
             console.note("note: without --ssh the remaining remote steps are manual")
         }
-        return try await carryOut(order, in: found.folder)
+        let isOffline = order.main.runbook.metadata.scope == .offline
+        if !isOffline, isWorkstation, order.site == .here { order.site = .none }
+        if case .machine(_, _, relaysRequests: false) = order.site, ssh == nil { order.site = isWorkstation ? .none : .here }
+        let access = try RunAccess(runner: self, site: order.site, isOffline: isOffline, state: RunEvidence(folder: found.folder).stateBefore)
+        return try await carryOut(order, in: found.folder, access: access)
     }
 
     private func confirmTakeover(of order: RunOrder) async throws(BastionError) {
@@ -184,23 +200,25 @@ package struct RunbookRunner: Sendable {
     }
 
     package func export(_ runID: String, to path: String) async throws(BastionError) -> OperationResult {
-        let found = try await locator.find(runID: runID)
+        let found = try await RunLocator(root: root, daemon: StateFetcher(connect: connect)).find(runID: runID)
         return try await RunEvidence(folder: found.folder).export(journal: found.journal, clusterText: found.clusterText, to: path)
     }
 
-    private var locator: RunLocator { RunLocator(root: root, daemon: StateFetcher(connect: connect)) }
+    /// The journal on this machine tells how the run reaches its cluster.
+    private func locator(runID: String) throws(BastionError) -> RunLocator {
+        let site: RunSite = ssh != nil && RunFolder.runs(root).contains(runID) ? try RunFolder.journal(root, runID).site : .here
+        return RunLocator(root: root, daemon: try RunAccess(runner: self, site: site, isOffline: false).states)
+    }
 
     // MARK: One run
 
-    private func carryOut(_ order: RunOrder, in folder: RunFolder) async throws(BastionError) -> Finished {
+    private func carryOut(_ order: RunOrder, in folder: RunFolder, access: RunAccess) async throws(BastionError) -> Finished {
         var summary = RunSummary(
             id: order.runID, runbook: order.main.name, sha256: order.main.sha256, status: RunStatus.planned.rawValue,
             user: "\(order.user)@\(order.host)", startedAt: order.memory.startedAt > 0 ? order.memory.startedAt : wallClockMilliseconds())
         summary.params = Redactor().redact(settings: order.params.mapValues(\.plainText))
         summary.steps = order.memory.stepSummaries
-        let means = LiveWorld.Means(
-            connect: connect, local: localExecutor(siteConfiguration ?? configurationPath), console: console,
-            localState: localReader(for: order.main), hands: hands, ssh: ssh)
+        let means = LiveWorld.Means(access: access, console: console, hands: hands)
         let world = LiveWorld(means, folder: folder, summary: summary, journal: order.journal)
         let resume = "pgbastion runbook resume \(order.runID)\(ssh?.options ?? "")"
         console.note("run \(order.runID); its journal is in \(folder.path)")
@@ -238,7 +256,7 @@ package struct RunbookRunner: Sendable {
     package func history() async throws(BastionError) -> [RunSummary] {
         var known: [String: RunSummary] = [:]
         do throws(BastionError) {
-            let answer = try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))
+            let answer = try await StateFetcher(connect: connect).ask("run.list", .object([]))
             let runs = answer["runs"] ?? .array([])
             for summary in try JSONText.decode([RunSummary].self, from: runs) { known[summary.id] = summary }
         } catch {
@@ -262,7 +280,7 @@ package struct RunbookRunner: Sendable {
     /// The run that holds a lock; nil if none does or the cluster is unreachable, which `history` reports.
     package func lockHolder() async -> String? {
         do throws(BastionError) {
-            return try await StateFetcher(connect: connect, local: nil).ask("run.list", .object([]))["locks"]?.elements?.last?["run_id"]?
+            return try await StateFetcher(connect: connect).ask("run.list", .object([]))["locks"]?.elements?.last?["run_id"]?
                 .string
         } catch {
             return nil
@@ -271,7 +289,7 @@ package struct RunbookRunner: Sendable {
 
     /// - Parameter confirmed: The id that was typed: needed while the run lives.
     package func unlock(_ runID: String, confirmed: String?) async throws(BastionError) -> JSONValue {
-        let fetcher = StateFetcher(connect: connect, local: nil)
+        let fetcher = StateFetcher(connect: connect)
         let locks = try await fetcher.ask("run.list", .object([]))["locks"]?.elements ?? []
         guard let lock = locks.first(where: { $0["run_id"]?.string == runID }) else {
             throw BastionError(
@@ -301,22 +319,5 @@ package struct RunbookRunner: Sendable {
     private func newRunID(_ name: String) -> String {
         let time = Timestamp.text(milliseconds: wallClockMilliseconds()).filter { $0 != "-" && $0 != ":" }
         return "\(time)-\(name.prefix(40))-\(String(UInt32.random(in: 0x1000...0xFFFF), radix: 16))"
-    }
-}
-
-/// One question to a daemon.
-package struct StateFetcher: Sendable {
-    var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
-    var local: LocalStateReader?
-
-    func ask(_ operation: String, _ input: JSONValue) async throws(BastionError) -> JSONValue {
-        let call = DaemonCall(operation: operation, input: input, requestID: .random("runbook-"), timeout: .seconds(10))
-        return try await connect(nil).invoke(call).get()
-    }
-
-    func state() async throws(BastionError) -> JSONValue {
-        let answer: Result<JSONValue, BastionError>
-        do throws(BastionError) { answer = .success(try await ask("state.export", .object([]))) } catch { answer = .failure(error) }
-        return try await (local?.completed(answer) ?? answer).get()
     }
 }

@@ -5,6 +5,7 @@ import CommandLineInterface
 import Diagnostics
 import FoundationEssentials
 import Glibc
+import RunbookHost
 
 /// Chooses daemon, guard, proxy or client, and maps the result to an exit status.
 @main
@@ -16,6 +17,7 @@ enum Main {
         if arguments.first == "guard" { ChildCommand.run { () throws(BastionError) in try GuardEntry.run(Array(arguments.dropFirst())) } }
         if arguments.first == "proxy" { ChildCommand.run { () throws(BastionError) in try ProxyEntry.run(Array(arguments.dropFirst())) } }
         if arguments == [SetupStepRunner.argument] { exit(await SetupStepRunner.serve()) }
+        if arguments == [SiteService.argument] { exit(await SiteService.serve()) }
         if let complaint = ArgumentText.complaint(rawArguments) {
             Terminal.standard().note("Error: \(complaint)")
             exit(ErrorCode.usage.exitStatus)
@@ -46,7 +48,7 @@ enum Main {
                             page: DocumentSources.configurationPage, example: DocumentSources.configurationExample)
                     }),
             ],
-            connector: connector, clientParts: [.doctor, .upgradeCheck, .switchover, .restart, .accessRules])
+            connector: connector, clientParts: [.doctor, .upgradeCheck, .switchover, .restart, .accessRules, .rotation])
         if let reason = Terminal.outputFailure {
             Terminal.standard().note("Error: could not write to standard output: \(reason)")
             exit(status == 0 || status == 2 ? ErrorCode.io.exitStatus : status)

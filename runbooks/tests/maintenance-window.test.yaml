@@ -7,7 +7,7 @@ cases:
     expect:
       status: succeeded
       exit: 0
-      steps: [ pause, work, look, resume ]
+      steps: [ pause, work, look, resume, recovered ]
       final:
         - { path: paused.active, equals: false }
   - name: without a quorum nothing runs

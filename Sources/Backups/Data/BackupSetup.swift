@@ -128,9 +128,10 @@ package struct BackupSetup {
     private func change(_ operation: String, input: JSONValue, overrides: [String] = [], timeout: Duration) async throws(BastionError)
         -> JSONValue
     {
-        let call = OperationCall(
+        var call = OperationCall(
             operation: operation, input: input, requestID: .random("backup-"), waitLimit: timeout, timeout: timeout + .seconds(10),
             reason: "backup setup", overrides: overrides)
+        (call.runID, call.fencing) = (commands.lock?.runID, commands.lock?.fencing)
         return try await commands.connect().invoke(call).get()
     }
 

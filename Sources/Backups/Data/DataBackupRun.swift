@@ -95,10 +95,11 @@ extension BackupConnection {
 }
 
 /// Progress for work that reports none.
-enum ElapsedTimeNotes {
-    /// Notes `text` now, and again every 30 s until the task is cancelled.
-    package static func start(_ text: String, note: @escaping @Sendable (String) -> Void) -> Task<Void, any Error> {
-        note(text)
+package enum ElapsedTimeNotes {
+    /// Notes `text` every 30 s until the task is cancelled.
+    package static func start(_ text: String, notesAtOnce: Bool = true, note: @escaping @Sendable (String) -> Void) -> Task<Void, any Error>
+    {
+        if notesAtOnce { note(text) }
         return Task {
             for seconds in stride(from: 30, to: Int.max, by: 30) {
                 try await Task.sleep(for: .seconds(30))

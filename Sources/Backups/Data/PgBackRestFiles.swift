@@ -13,10 +13,15 @@ package struct PgBackRestFiles {
     private static let packagedLines: Set<String> = ["[global]", "repo1-path=/var/lib/pgbackrest"]
 
     /// Redacted contents by path relative to `directory`; nil if pgBackRest is not configured.
-    func archived() -> [String: String]? {
+    func archived() -> [String: String]? { contents(changing: Self.redacted) }
+
+    /// The same with the secrets, for another node.
+    package func copied() -> [String: String]? { contents { $0 } }
+
+    private func contents(changing change: (String) -> String) -> [String: String]? {
         let files = read()
         guard Self.isConfigured(files) else { return nil }
-        return files.mapValues { lines in lines.map { Self.redacted($0) + "\n" }.joined() }
+        return files.mapValues { lines in lines.map { change($0) + "\n" }.joined() }
     }
 
     /// The files to create; none if the operator has configured pgBackRest on this machine.

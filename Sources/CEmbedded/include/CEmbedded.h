@@ -7,6 +7,9 @@ const char *_Nonnull pgb_monitoring_tests(void);
 const char *_Nonnull pgb_monitoring_dashboard(void);
 const char *_Nonnull pgb_monitoring_scrape(void);
 
+// runbooks: each is followed by a form feed
+const char *_Nonnull pgb_runbooks(void);
+
 // "COMMIT DAY" of this program, or "unknown unknown"
 const char *_Nonnull pgb_build_stamp(void);
 

@@ -20,7 +20,9 @@ extension OperationDefinition {
     private static let allowExec: ParameterDefinition = ParameterDefinition(
         name: "allow_exec", kind: .flag, help: "let manual steps run their `exec` programs")
     private static let ssh: ParameterDefinition = ParameterDefinition(
-        name: "ssh", kind: .flag, help: "do manual steps on the nodes, as root, through ssh")
+        name: "ssh", kind: .flag, help: "work on the nodes' machines, as root, through ssh")
+    private static let on: ParameterDefinition = ParameterDefinition(
+        name: "on", kind: .nodeName, help: "with --ssh: run as if on this node's machine; needs no context")
     private static let sshHost: ParameterDefinition = ParameterDefinition(
         name: "ssh_host", kind: .textList, help: "NODE=DESTINATION, or a pattern with {node} or {address}; may be repeated",
         example: "admin@{node}")
@@ -32,7 +34,8 @@ extension OperationDefinition {
         "runbook.plan", "show what a runbook would do, and whether it could",
         discussion: """
             Checks, steps with what they change, and the state afterwards, simulated from the live state, a file or
-            builtin:NAME. A live plan really runs the read-only steps that precede the first change. Exits with status 3 if a
+            builtin:NAME. A live plan really runs the read-only steps that precede the first change, and checks the
+            machines, files and API token that the steps need. Exits with status 3 if a
             precondition blocks, and 2 if a step would fail or the outcome is uncertain.
             """,
         parameters: [
@@ -40,7 +43,7 @@ extension OperationDefinition {
             ParameterDefinition(
                 name: "state", kind: .text, help: "live, a file, or builtin:NAME", defaultText: "live", example: "builtin:healthy-3"),
             ParameterDefinition(name: "out", kind: .text, help: "write the plan to this file, for `runbook run --plan`"),
-            ParameterDefinition(name: "timestamps", kind: .flag, help: "with times"), ssh, runbookDirectory,
+            ParameterDefinition(name: "timestamps", kind: .flag, help: "with times"), ssh, sshHost, on, runbookDirectory,
         ],
         examples: [
             "pgbastion runbook plan switchover -p target=node2",
@@ -62,7 +65,7 @@ extension OperationDefinition {
             ParameterDefinition(name: "override", kind: .textList, help: "skip this precondition"),
             ParameterDefinition(name: "from", kind: .text, help: "begin at this step; preconditions still count"),
             ParameterDefinition(name: "only", kind: .text, help: "only this step; preconditions still count"),
-            ssh, sshHost, allowExec, failOnFindings, report,
+            ssh, sshHost, on, allowExec, failOnFindings, report,
             ParameterDefinition(name: "sandbox", kind: .flag, help: "run on a temporary cluster"),
             ParameterDefinition(name: "keep", kind: .flag, help: "with --sandbox: leave it running"), runbookDirectory,
         ],
@@ -99,7 +102,7 @@ extension OperationDefinition {
 
     package static let runbookAbort = OperationDefinition.local(
         "runbook.abort", "end a run; the steps under `always` still run",
-        parameters: [runID, yes, report, runbookDirectory], examples: ["pgbastion runbook abort 20260217T020000Z-switchover-1a2b"],
+        parameters: [runID, ssh, sshHost, yes, report, runbookDirectory], examples: ["pgbastion runbook abort 20260217T020000Z-switchover-1a2b"],
         errorCodes: [.incomplete, .failed, .notFound, .locked], isConnected: true)
 
     package static let runbookStatus = OperationDefinition.local(

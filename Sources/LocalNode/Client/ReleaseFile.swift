@@ -1,4 +1,5 @@
 import ClusterModel
+import ConfigFiles
 import Digests
 import FoundationEssentials
 import Glibc
@@ -68,8 +69,9 @@ package struct ReleaseFile: Sendable {
             throw BastionError(.invalidData, "\"\(path)\" does not report its version")
         }
         let version: VersionOutput = try JSONText.decode(VersionOutput.self, from: data)
-        let validated: String =
-            await OutsideProgram.text(program, ["config", "validate", configuration, "-o", "json"], within: timeout) ?? ""
+        let isWorkstation: Bool = configuration == NodeConfiguration.defaultPath && !Files.isReadable(configuration)
+        let validation: [String] = ["config", "validate", configuration, "-o", "json"]
+        let validated: String = isWorkstation ? "" : await OutsideProgram.text(program, validation, within: timeout) ?? ""
         let errors: [String] =
             try validated.isEmpty
             ? [] : OperationEnvelope(parsing: Array(validated.utf8)).data?["errors"]?.elements?.compactMap(\.string) ?? []
@@ -78,8 +80,10 @@ package struct ReleaseFile: Sendable {
         if version.featureLevel == nil, await OutsideProgram.output(program, ["node", "tag", "--help"], within: timeout) != nil {
             level = FeatureLevel.plans
         }
-        return BinaryReport(
+        var report: BinaryReport = BinaryReport(
             path: path, version: version.version, configVersion: version.configVersion, stateSchema: version.stateSchema,
             protocol: version.protocol, configErrors: errors, featureLevel: level)
+        if isWorkstation { report.lacksConfiguration = true }
+        return report
     }
 }

@@ -44,6 +44,22 @@ package struct ConfigurationText: Sendable {
 
     package mutating func removeKeys(startingWith prefix: String) { values = values.filter { !$0.key.hasPrefix(prefix) } }
 
+    /// Makes another machine's configuration that of `node`, without what applied only to that machine.
+    package mutating func adapt(toNode node: String, address: String, path: String, keepsTags: Bool = false) {
+        if let former = self["node.address"] { replaceBindAddress(former, with: address) }
+        if !keepsTags { removeKeys(startingWith: "node.tags.") }
+        // The target of an earlier point-in-time recovery must not limit the next one.
+        for prefix in ["postgresql.bootstrap.recovery_target", "postgresql.bootstrap.backup", "cluster.peers", "raft.join"] {
+            removeKeys(startingWith: prefix)
+        }
+        self["node.name"] = node
+        self["node.address"] = address
+        self["raft.bootstrap"] = "false"
+        self["raft.previous_secret_file"] = nil
+        self["api.auth_token"] = nil
+        self["api.auth_token_file"] = self["api.auth_token_file"] ?? Paths.enclosingDirectory(of: path) + "/api-token"
+    }
+
     package mutating func replaceBindAddress(_ former: String, with address: String) {
         for (key, value) in values where key.hasSuffix(".bind_address") {
             let addresses = (value.elements ?? [value]).map { $0.text == former ? Self.node(address) : $0 }

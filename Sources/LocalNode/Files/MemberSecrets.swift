@@ -23,11 +23,18 @@ package struct MemberSecrets: Sendable, Codable, Hashable {
         do { return try JSONDecoder().decode(MemberSecrets.self, from: Data(text.utf8)) } catch { return MemberSecrets() }
     }
 
-    package func save(for configuration: NodeConfiguration) throws(BastionError) {
+    /// - Parameter owner: For a caller that is not the service user.
+    package func save(for configuration: NodeConfiguration, owner: FileOwner? = nil) throws(BastionError) {
         try DurableFiles.replace(PeerCoding.encode(self), at: MemberSecrets.path(for: configuration))
         let copy: String = MemberSecrets.currentPath(for: configuration)
         if rotated.first != nil || Files.text(of: copy) != nil {
             try DurableFiles.replace(rotated.first.map { $0.revealed + "\n" } ?? "", at: copy)
+        }
+        guard let owner else { return }
+        for file in [MemberSecrets.path(for: configuration), copy] where Files.exists(file) {
+            guard FileEntry(file).setOwner(owner, followingLink: false) else {
+                throw DurableFiles.failure("could not set the owner of", file)
+            }
         }
     }
 

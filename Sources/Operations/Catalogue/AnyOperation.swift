@@ -26,6 +26,10 @@ package struct AnyOperation: Sendable {
             let output = try await performing(input, context)
             data = try JSONText.value(of: output)
             warnings = output.warnings
+            if context.dryRun, data["already_so"] != .bool(true), let steps = data["plan"]?["steps"]?.elements {
+                let weaker = WeakerGuarantee.of(operation: definition.name, input: input, state: await context.gateway.view().stateDocument)
+                data.set(.array(steps + weaker.map { .string($0.text) }), at: ["plan", "steps"])
+            }
         } catch {
             failure = error
         }

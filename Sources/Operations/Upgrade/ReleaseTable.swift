@@ -65,6 +65,8 @@ package struct BinaryReport: Codable, Sendable, Hashable {
     package var configErrors: [String]
     /// The highest `FeatureLevel` that it supports; nil in a report from a client of version 1.0.0.
     package var featureLevel: UInt32?
+    /// The client's machine is no node, so it had no file to validate.
+    package var lacksConfiguration: Bool?
 
     package init(
         path: String, version: String, configVersion: Int, stateSchema: BuildInformation.SchemaRange,

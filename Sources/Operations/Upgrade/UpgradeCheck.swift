@@ -158,9 +158,15 @@ package struct UpgradeReport: OperationOutput {
         let step = to.map { "\(from) to \($0)" } ?? from
         return
             ([table.text] + hints + [
-                "order: \(order.map(\.rawValue).joined(separator: ", "))", "\(step): \(ready ? "ready" : "not ready")",
+                "order: \(order.map(\.rawValue).joined(separator: ", "))", "\(step): \(ready ? "ready" : "not ready")\(caveat)",
             ])
             .joined(separator: "\n")
+    }
+    /// An upgrade by runbook provides these itself: it takes a backup, and the installation keeps the old program.
+    private var caveat: String {
+        let failed = checks.filter { $0.result == .fail && $0.severity != .info }.map(\.id)
+        guard !ready, failed.allSatisfy(["backup.fresh", "backup.verified", "upgrade.rollback_copy"].contains) else { return "" }
+        return " only for lack of a backup or a rollback copy, which the runbook rolling-upgrade makes"
     }
     package var names: [String] { order.map(\.rawValue) }
     package var exitStatus: Int32 { ready ? 0 : 2 }

@@ -33,6 +33,9 @@ enum UpgradeChecks {
                 guard target.configVersion >= own else {
                     return .fail("\(target.version) reads configuration version \(target.configVersion), this is \(own)")
                 }
+                guard report?.lacksConfiguration != true else {
+                    return .skipped("this machine is no node; the runbook rolling-upgrade with --ssh validates each node's file")
+                }
                 return .ok("configuration version \(own)")
             },
             DiagnosisCheck(

@@ -1,128 +1,145 @@
-import CLinux
 import ClusterModel
-import ConfigFiles
 import FoundationEssentials
-import Glibc
-import Host
 import LocalNode
 import Operations
+import Recovery
 import Runbooks
 
-/// Performs a `machine.*` operation: directly on this node's own machine, and through the system's `ssh` on any other.
+/// Performs a `machine.*` operation, or checks what it needs.
 struct MachineExecutor {
-    let destinations: SSHDestinations
+    let locator: MachineLocator
+    let site: RunSite
     let configurationPath: String
-    /// The run's directory.
-    let directory: String
-    /// The run's state document.
-    let state: JSONValue
-    /// The state when the run began, which still has the nodes that the run has removed.
-    let initialState: JSONValue?
+    /// The file of this user's contexts.
+    let contextsPath: String?
 
-    /// Limit: bytes of output that are shown and journaled.
-    private static let outputLimit: Int = 4 << 10
+    private var state: StatePlace { StatePlace(locator.states.first ?? .null) }
 
     /// A daemon that is reachable restarts itself on request, which needs no ssh.
     func restartsThroughDaemon(_ call: OperationInvocation) -> Bool {
         let node: String = call.text("node") ?? ""
-        return call.operation == MachineOperations.Kind.restart.rawValue && node != localNode
-            && StatePlace(state).node(node)?.isTrue("reachable") == true
+        return call.operation == MachineOperations.Kind.restart.rawValue && node != locator.localNode
+            && state.node(node)?.isTrue("reachable") == true
     }
 
+    /// - Parameter reports: Where the answer of `machine.report` is kept.
     /// - Throws: `unavailable` only if nothing was run.
-    func perform(_ call: OperationInvocation, timeout: Duration) async throws(BastionError) -> JSONValue {
-        guard let kind = MachineOperations.Kind(rawValue: call.operation), let node = call.text("node"), NodeName(node) != nil else {
-            throw BastionError(.invalidRequest, "\(call.operation) needs the name of a node")
+    func perform(_ request: StepRequest, reports: SurvivorReports) async throws(BastionError) -> JSONValue {
+        let (call, machine): (OperationInvocation, NodeMachine) = (request.invocation, try machine(of: request.invocation))
+        let output: NodeMachine.Output
+        switch try Self.kind(of: call) {
+        case .context:
+            let settings: PeerSettings = try await RemoteSite(machine: machine).settings()
+            output = NodeMachine.Output(text: try ClusterContextFiles(contexts: contextsPath, state: state).save(settings), errorLines: [])
+        case .check: output = try await machine.read(try await script(of: call), timeout: request.timeout)
+        case let kind:
+            output = try await machine.change(
+                try await script(of: call), attemptID: request.attemptID, timeout: request.timeout, reboots: kind == .reboot)
         }
-        let host: String? = host(of: node, given: call.text("address"))
-        let destination: String? = node == localNode ? nil : try destinations.destination(node: node, host: host)
-        let script: MachineScript = try script(kind: kind, call: call, host: host)
-        let outcome: ExternalTool.Outcome = try await run(script, on: destination, timeout: timeout)
-        let place: String = destination ?? "this machine"
-        let printed: String = String(decoding: outcome.output, as: UTF8.self)
-        guard let start = printed.firstRange(of: SSHDestinations.startMarker + "\n") else {
-            throw BastionError(.unavailable, "no root access to \(place)", detail: outcome.errorLines.last)
-        }
-        var output: String = String(printed[start.upperBound...])
-        guard outcome.exitStatus == 0 else {
-            let lines: [String] = outcome.errorLines.isEmpty ? output.split(separator: "\n").map(String.init) : outcome.errorLines
-            throw BastionError(
-                .failed, "failed on \(place)", detail: Self.shown(lines.suffix(8).joined(separator: "; ")),
-                hint: "see `journalctl -u pgbastion` on \(node)")
-        }
-        if kind == .report { output = try SurvivorReports(directory: directory).save(report: output, node: node) }
-        output += outcome.errorLines.map { "\n" + $0 }.joined()
-        return .record([("node", .string(node)), ("host", .optional(destination)), ("output", .string(Self.shown(output)))])
+        return try result(of: call, output: output, reports: reports)
     }
 
-    private static func shown(_ text: String) -> String {
-        let tail: String = String(decoding: Redactor().redact(text: text).utf8.suffix(outputLimit), as: UTF8.self)
-        return tail.split(whereSeparator: \.isNewline).map { VisibleText.line(String($0)) }.joined(separator: "\n")
-    }
-
-    private var localNode: String? {
-        do throws(BastionError) { return try RecoverySite(configurationPath: configurationPath, tokenFiles: .skip).node.rawValue } catch {
-            // An operator's workstation.
-            return nil
+    /// What has become of an attempt whose end is not in the journal.
+    func outcome(of request: StepRequest, reports: SurvivorReports) async -> KeyOutcome {
+        let call: OperationInvocation = request.invocation
+        do throws(BastionError) {
+            let kind: MachineOperations.Kind = try Self.kind(of: call)
+            guard kind != .check, kind != .context else { return .neverHeard }
+            let record = await (try machine(of: call)).record(
+                of: request.attemptID, until: .now + request.timeout, reboots: kind == .reboot)
+            return record.outcome { (output) throws(BastionError) in try result(of: call, output: output, reports: reports) }
+        } catch {
+            return .finished(.failure(error))
         }
     }
 
-    private func entries(of node: String) -> [JSONValue] {
-        [state["nodes"], state.value(at: ["local", "members"]), initialState?["nodes"]].flatMap { $0?.elements ?? [] }
-            .filter { $0["name"]?.string == node }
+    /// Changes nothing.
+    func checkNeeds(of call: OperationInvocation) async throws(BastionError) {
+        let (kind, machine): (MachineOperations.Kind, NodeMachine) = (try Self.kind(of: call), try machine(of: call))
+        guard kind != .reboot || machine.node != locator.localNode else {
+            throw BastionError(.preconditionFailed, "the run would reboot its own machine", hint: "run it from a machine that is no node")
+        }
+        var script: MachineScript = try await script(of: call, isCheck: true)
+        script.body = MachineCommands.needs(of: kind)
+        _ = try await machine.read(script, timeout: .seconds(600))
+        guard kind == .join else { return }
+        // Before there is a cluster, nobody has the settings.
+        let request: SiteRequest = state.string("raft.leader") == nil ? .ping : try await joinRequest(of: call, isDryRun: true)
+        _ = try await RemoteSite(machine: machine).ask(request)
     }
 
-    private func host(of node: String, given: String?) -> String? {
-        (given ?? entries(of: node).first?["address"]?.string).flatMap { HostAndPort($0, defaultPort: 22)?.host.text }
+    func machine(of call: OperationInvocation) throws(BastionError) -> NodeMachine {
+        try locator.machine(node: call.text("node") ?? "", address: call.text("address"))
     }
 
-    private func script(kind: MachineOperations.Kind, call: OperationInvocation, host: String?) throws(BastionError) -> MachineScript {
-        var script = MachineScript(kind: kind, variables: ["node": call.text("node") ?? "", "host": host ?? ""])
-        for flag in ["enable", "disable", "postgres", "unless_member", "stop"] { script.variables[flag] = call.flag(flag) ? "yes" : "" }
-        switch kind {
-        case .install:
-            let file = try ReleaseFile(path: call.text("file") ?? "", expectedSHA256: call.text("sha256"))
+    private static func kind(of call: OperationInvocation) throws(BastionError) -> MachineOperations.Kind {
+        guard let kind = MachineOperations.Kind(rawValue: call.operation) else {
+            throw BastionError(.internal, "\(call.operation) is no operation on a machine")
+        }
+        return kind
+    }
+
+    private func result(of call: OperationInvocation, output: NodeMachine.Output, reports: SurvivorReports) throws(BastionError)
+        -> JSONValue
+    {
+        let node: String = call.text("node") ?? ""
+        var text: String = output.text
+        switch try Self.kind(of: call) {
+        case .report: text = try reports.save(report: text, node: node)
+        case .join: text = try SiteRequest.answer(in: output, node: node).plainText
+        default: break
+        }
+        text += output.errorLines.map { "\n" + $0 }.joined()
+        return .record([("node", .string(node)), ("host", .optional(output.destination)), ("output", .string(NodeMachine.shown(text)))])
+    }
+
+    private func script(of call: OperationInvocation, isCheck: Bool = false) async throws(BastionError) -> MachineScript {
+        let kind: MachineOperations.Kind = try Self.kind(of: call)
+        if kind == .join, !isCheck { return try await joinRequest(of: call, isDryRun: false).script }
+        var script: MachineScript = MachineScript(body: MachineCommands.body(of: kind) ?? "")
+        for flag in ["enable", "disable", "postgres", "unless_member", "stop", "initial", "empty", "accept_unsupported", "keep_paused"] {
+            script.variables[flag] = call.flag(flag) ? "yes" : ""
+        }
+        for name in ["step", "command", "locations"] { script.variables[name] = call.list(name).joined(separator: "\n") }
+        if kind == .install {
+            let file: ReleaseFile = try ReleaseFile(path: call.text("file") ?? "", expectedSHA256: call.text("sha256"))
             script.payload = file.bytes
-            script.variables["sha256"] = file.sha256
-            script.variables["package"] = file.isPackage ? "yes" : ""
-        case .join:
-            // On a workstation there is nothing to copy. The script then fails, unless the machine is configured already.
-            let site: RecoverySite? = localNode == nil ? nil : try RecoverySite(configurationPath: configurationPath)
-            script.payload = Data((site?.configuration.api.authToken?.revealed ?? "").utf8)
-            script.variables["member"] =
-                site.map(\.ownAddress).map { ($0.host.contains(":") ? "[\($0.host)]" : $0.host) + ":\($0.port)" } ?? ""
-            script.variables["backup"] = call.text("backup") ?? ""
-        case .migrate:
-            script.variables["step"] = call.text("step") ?? ""
-            for flag in ["accept_unsupported", "keep_paused"] { script.variables[flag] = call.flag(flag) ? "yes" : "" }
-            guard call.text("step") == MigrationStep.check.rawValue, localNode != nil else { break }
-            script.payload = Data((try RecoverySite(configurationPath: configurationPath).configuration.api.authToken?.revealed ?? "").utf8)
-        case .start, .stop, .restart, .reset, .report, .archive, .setAside: break
+            (script.variables["sha256"], script.variables["package"]) = (file.sha256, file.isPackage ? "yes" : "")
+        } else if kind == .migrate, call.text("step") == MigrationStep.check.rawValue, !isCheck {
+            script.payload = Data((try await peerSettings(besides: nil).token ?? "").utf8)
         }
         return script
     }
 
-    /// - Parameter destination: nil for this machine.
-    private func run(_ script: MachineScript, on destination: String?, timeout: Duration) async throws(BastionError) -> ExternalTool.Outcome
-    {
-        let input: OpenFile = try unnamedFile(containing: script.input)
-        guard let destination else {
-            return try await ExternalTool(program: "/bin/sh", timeout: timeout, input: input).run(["-c", SSHDestinations.scriptCommand])
-        }
-        do throws(BastionError) {
-            return try await ExternalTool(program: "ssh", timeout: timeout, input: input).run(
-                SSHDestinations.batchOptions + ["--", destination, SSHDestinations.scriptCommand])
-        } catch {
-            throw error.code == .preconditionFailed ? BastionError(.unavailable, error.message) : error
-        }
+    private func joinRequest(of call: OperationInvocation, isDryRun: Bool) async throws(BastionError) -> SiteRequest {
+        let machine: NodeMachine = try machine(of: call)
+        let primary: StatePlace? = state.node(state.string("primary.name"))
+        let order: NodeJoining.Order = NodeJoining.Order(
+            node: machine.node, address: machine.host, isWitness: locator.entry(of: machine.node)?["role"]?.string == "witness",
+            dataBytes: primary?.find("data_bytes")?.integer, isDryRun: isDryRun, peer: try await peerSettings(besides: machine.node))
+        return .join(order)
     }
 
-    /// It may hold the API token, so it has no name.
-    private func unnamedFile(containing data: Data) throws(BastionError) -> OpenFile {
-        // A write at an offset leaves the position at the start.
-        guard let file = OpenFile(unnamedIn: directory), file.write(Array(data), at: 0) else {
-            throw DurableFiles.failure("could not write a temporary file in", directory)
+    /// Those of the run's site if it is a working member, or else of the primary.
+    private func peerSettings(besides excluded: String?) async throws(BastionError) -> PeerSettings {
+        if case .machine(let node, let address, _) = site, node != excluded {
+            return try await RemoteSite(machine: try locator.machine(node: node, address: address)).settings()
         }
-        return file
+        let primary: String? = state.string("primary.name")
+        let isMember: Bool = locator.localNode != nil && locator.localNode != excluded && PeerSettings.isMember(at: configurationPath)
+        guard let primary, !isMember else { return try PeerSettings(configurationPath: configurationPath) }
+        return try await RemoteSite(machine: try locator.machine(node: primary)).settings()
+    }
+}
+
+extension NodeMachine.Record {
+    func outcome(reading result: (NodeMachine.Output) throws(BastionError) -> JSONValue) -> KeyOutcome {
+        switch self {
+        case .finished(let ended):
+            do throws(BastionError) { return .finished(.success(try result(try ended.get()))) } catch { return .finished(.failure(error)) }
+        case .absent: return .neverHeard
+        case .killed: return .unknown
+        case .open: return .running
+        }
     }
 }

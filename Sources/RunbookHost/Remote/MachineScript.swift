@@ -1,127 +1,106 @@
 import FoundationEssentials
 import LocalNode
-import Runbooks
 
-/// The shell script of one `machine.*` operation. Its text is fixed; arguments and files travel as data on standard input.
-struct MachineScript {
-    let kind: MachineOperations.Kind
+/// A shell script for a node's machine. Its text is fixed; arguments and files travel as data on standard input.
+struct MachineScript: Sendable {
+    /// The word after `endMarker`, unless that is the exit status.
+    enum End: String {
+        /// The machine is not the node in question. Nothing was run.
+        case stranger
+        /// For `check`: the attempt never began, is still at work, was killed, or the machine has booted since.
+        case absent, running, killed, rebooted
+    }
+
+    enum Mode: String {
+        /// It neither waits for other scripts nor leaves a record.
+        case read
+        /// One at a time, and with a record of its outcome.
+        case change
+        /// Repeats the outcome of the record.
+        case check
+    }
+
+    /// The last line of output. If it is missing after the start marker, the outcome is unknown.
+    static let endMarker: String = "pgbastion-remote-ended "
+
+    var body: String
     /// Values of the script's variables. An empty one means false, or not given.
-    var variables: [String: String]
-    /// A file to install, or the API token.
+    var variables: [String: String] = [:]
+    /// A file to install, or a request.
     var payload: Data = Data()
 
-    package var input: Data {
-        let assignments: [String] = variables.sorted { $0.key < $1.key }.map {
+    /// - Parameter extra: The variables of the frame.
+    func input(mode: Mode, extra: [String: String]) -> Data {
+        // A package is too large for memory, and a secret should not reach a disk.
+        let own: [String: String] = ["mode": mode.rawValue, "scratch": payload.count > 1 << 20 ? "/var/tmp" : "/run"]
+        let assignments: [String] = variables.merging(extra.merging(own) { $1 }) { $1 }.sorted { $0.key < $1.key }.map {
             "\($0.key)=$(echo '\(Data($0.value.utf8).base64EncodedString())' | base64 -d)"
         }
-        let script: String = (assignments + ["perform() {", body, "}", Self.frame]).joined(separator: "\n")
+        let script: String = (assignments + ["perform() {", body, "}", Self.start, Self.proof, Self.run]).joined(separator: "\n")
         return Data((Data(script.utf8).base64EncodedString() + "\n").utf8) + payload
     }
 
-    /// Output goes to files, so an operation finishes even if the connection is lost. The lock makes a resumed run wait for it.
-    private static let frame: String = #"""
+    private static let start: String = #"""
         echo \#(SSHDestinations.startMarker)
         PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
         cd /
-        work=$(mktemp -d /var/tmp/pgbastion-remote.XXXXXX) || exit
+        end() { printf '\n%s\n' "\#(endMarker)$1"; exit; }
+        fail() { echo "$1" >&2; exit 1; }
+        work=$(mktemp -d "$scratch/pgbastion-remote.XXXXXX") || end 1
         trap 'rm -rf "$work"' EXIT
         trap 'exit 1' HUP PIPE TERM
-        cat >"$work/payload" || exit
-        exec 9>/run/pgbastion-remote.lock && flock -w 900 9 || exit
+        cat >"$work/payload" || end 1
         configuration=/etc/pgbastion/pgbastion.yaml
-        setting() { pgbastion config show --effective 2>/dev/null | sed -n "s/^$1: //p"; }
-        fail() { echo "$1" >&2; exit 1; }
-        found=$(setting node.name)
-        [ -z "$found" ] || [ "$found" = "$node" ] || fail "this machine is node $found, not $node"
-        (set -e; perform) >"$work/output" 2>"$work/errors" </dev/null
-        status=$?
-        cat "$work/output"
-        cat "$work/errors" >&2
-        exit $status
+        read_settings() { settings=$(pgbastion config show --effective 2>/dev/null) || true; }
+        setting() { printf '%s\n' "$settings" | sed -n "s/^$1: //p"; }
+        read_settings
         """#
 
-    private var body: String {
-        switch kind {
-        case .install: Self.install
-        case .start: #"systemctl start pgbastion; [ -z "$enable" ] || systemctl enable --quiet pgbastion"#
-        case .stop: Self.stop
-        case .restart: "systemctl restart pgbastion"
-        case .reset: Self.reset
-        case .join: Self.join
-        case .migrate: Self.migrate
-        // Status 2: it left WAL to the primary.
-        case .archive: #"\#(Self.hasData) || return 0; pgbastion archive push ${stop:+--stop} || [ $? = 2 ]"#
-        case .setAside: #"\#(Self.hasData) || return 0; pgbastion postgres set-aside --yes"#
-        // Status 10: the node has no cluster state, so it has no position either.
-        case .report: #"[ ! -e $configuration ] || pgbastion raft recover -o json || [ $? = 10 ]"#
+    /// Safety: a copy of a node's configuration proves nothing. The machine must have the node's address too. Behind NAT it has not,
+    /// so having been reached at that address counts as well, and so does the node's Raft directory.
+    private static let proof: String = #"""
+        stranger() { echo "$1" >&2; end \#(End.stranger); }
+        has_address() {
+            for candidate in "$1" $(getent ahosts "$1" | cut -d' ' -f1); do
+                case $candidate in 127.* | ::1) return ;; esac
+                { hostname -I; ip -o address; } 2>/dev/null | tr ' /' '\n\n' | grep -qxF -- "$candidate" && return
+            done
+            return 1
         }
-    }
-
-    /// Not on a witness, and not after the data were set aside.
-    private static let hasData: String =
-        #"{ [ -n "$found" ] || fail "no valid configuration"; [ -e "$(setting postgresql.data_dir)/PG_VERSION" ]; }"#
-
-    private static let install: String = #"""
-        echo "$sha256  $work/payload" | sha256sum --check --status || fail "the file arrived damaged"
-        if [ -n "$package" ]; then
-            chmod 755 "$work" && mv "$work/payload" "$work/pgbastion.deb"
-            [ "$(dpkg-deb --field "$work/pgbastion.deb" Package)" = pgbastion ] || fail "the file is not a pgbastion package"
-            DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --reinstall --allow-downgrades --no-remove \
-                -o DPkg::Lock::Timeout=600 -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold "$work/pgbastion.deb"
-            return
-        fi
-        program=$(systemctl show --property=ExecStart --value pgbastion | sed -n 's/.*path=\([^ ]*\) .*/\1/p')
-        [ -f "$program" ] || fail "pgbastion.service is not installed: install the package first"
-        if ! cmp -s "$work/payload" "$program"; then
-            install -m 0755 "$work/payload" "$program.new"
-            "$program.new" version >/dev/null || { rm -f "$program.new"; fail "the program does not run on this machine"; }
-            cp -p "$program" "$program.backup"
-            sync "$program.new" "$program.backup"
-            mv -f "$program.new" "$program"
-            sync "$(dirname "$program")"
-        fi
-        echo "$program has SHA-256 $sha256"
+        found=$(setting node.name)
+        [ -z "$found" ] || [ "$found" = "$node" ] || stranger "this machine is node $found, not $node"
+        [ -z "$found" ] || [ -z "$cluster" ] || [ "$(setting cluster.name)" = "$cluster" ] ||
+            stranger "this machine belongs to cluster $(setting cluster.name), not to $cluster"
+        address=${host:-$(setting node.address)}
+        [ -z "$address" ] || [ -n "$was_reached_at_address" ] || has_address "$address" ||
+            { [ "$(setting node.address)" = "$address" ] && [ -d "$(setting raft.data_dir)" ]; } ||
+            stranger "this machine is not node $node: it does not have the address $address"
         """#
 
-    /// The guard holds its lock until PostgreSQL has stopped.
-    private static let stop: String = #"""
-        systemctl stop pgbastion
-        [ -z "$disable" ] || systemctl disable --quiet pgbastion
-        lock=$(setting node.state_dir)/guard/LOCK
-        if [ -n "$postgres" ] && [ -e "$lock" ] && ! flock -n "$lock" true; then
-            for process in $(find /proc/[0-9]*/fd -lname "$lock" 2>/dev/null | cut -d/ -f3); do kill -TERM "$process" || true; done
-            flock -w 300 "$lock" true || fail "PostgreSQL did not stop within 5 minutes"
+    /// Output goes to files, so a change finishes even if the connection is lost. The lock makes a check wait for it. A status above 128
+    /// is that of a signal, which says nothing of the outcome. Limit: records are deleted after a week.
+    private static let run: String = #"""
+        records=/var/log/pgbastion-remote boot=$(cat /proc/sys/kernel/random/boot_id) record=$work
+        if [ "$mode" != read ]; then
+            record=$records/$attempt
+            exec 9>/run/pgbastion-remote.lock
+            if [ "$mode" = check ]; then flock -w 10 9 || end \#(End.running); else flock -w 900 9 || end 1; fi
         fi
-        """#
-
-    private static let reset: String = #"""
-        [ -e $configuration ] || return 0
-        if [ -n "$unless_member" ] && pgbastion node reset --dry-run -o json 2>&1 | grep -q '"still_voter"'; then
-            echo "$node has already joined"
-        else
-            pgbastion node reset --confirm "$node" --quiet
+        if [ "$mode" = change ]; then
+            mkdir -p -m 700 $records && find $records -mindepth 1 -maxdepth 1 -mtime +7 -exec rm -rf {} + &&
+                rm -rf "$record" && mkdir "$record" && echo "$boot" >"$record/boot" && sync "$record/boot" "$record" $records || end 1
         fi
-        """#
-
-    /// Status 2: there are unsupported keys, which were accepted.
-    private static let migrate: String = #"""
-        if [ "$step" = check ] && [ ! -e $configuration ]; then
-            pgbastion migrate patroni --write --token-file - ${accept_unsupported:+--accept-unsupported} <"$work/payload" >/dev/null ||
-                [ $? = 2 ]
-            [ "$(setting node.name)" = "$node" ] || fail "this machine is node $(setting node.name), not $node"
+        if [ "$mode" != check ]; then
+            (set -e; perform) >"$record/output" 2>"$record/errors" </dev/null
+            status=$?
+            [ $status -gt 128 ] || { echo $status >"$record/status" && { [ "$mode" = read ] || sync "$record"/* "$record"; }; }
         fi
-        pgbastion migrate step "$step" --yes ${keep_paused:+--keep-paused}
-        """#
-
-    private static let join: String = #"""
-        [ ! -e $configuration ] || return 0
-        set -- --node "$node" --join "$member" --token-file -
-        [ -z "$host" ] || set -- "$@" --address "$host"
-        if [ -n "$backup" ] && pgbastion backup show -- "$backup" >/dev/null 2>&1; then
-            set -- "$@" --from-backup "$backup"
-        else
-            echo "only cluster-wide settings are copied: add backup targets, hooks and pgBackRest's configuration yourself"
-        fi
-        pgbastion config init "$@" <"$work/payload"
+        [ -s "$record/status" ] || [ "$mode" = read ] || {
+            [ -s "$record/boot" ] || end \#(End.absent)
+            [ "$(cat "$record/boot")" = "$boot" ] && end \#(End.killed) || end \#(End.rebooted)
+        }
+        cat "$record/output"
+        cat "$record/errors" >&2
+        end "$(cat "$record/status" 2>/dev/null || echo 1)"
         """#
 }

@@ -105,10 +105,10 @@ extension EvaluationScope {
         guard case .value(let operand) = comparison.operand, case .bool(let wanted) = value(of: operand) else {
             return ConditionResult(.unknown, path: name, "`exists` of `\(name)` needs true or false")
         }
-        let text = "`\(name)` is \(isThere ? "present" : "not present")"
+        let text = "`\(name)` \(isThere ? "has a value" : "has no value")"
         return ConditionResult(
             .init(isThere == wanted), path: name, actual: ValueText.plain(actual), expected: expected,
-            isThere == wanted ? text : "\(text), must \(expected)")
+            text)
     }
 
     // MARK: Lists

@@ -115,7 +115,7 @@ package struct RunMemory: Sendable, Hashable {
             order.removeAll { remote.contains($0) }
         }
         steps[key] = Step(
-            outcome: "", output: .null, message: "", isEnded: false, arguments: line["args"] ?? .null, effect: .null,
+            outcome: "", output: .null, message: "", isEnded: false, arguments: line["args"] ?? .null, effect: line["effect"] ?? .null,
             startedAt: line["at"]?.integer ?? 0, endedAt: 0, attempts: Int(line["attempt"]?.integer ?? 1),
             kind: line["step_kind"]?.string ?? "", operation: line["operation"]?.string, path: line["id"]?.string ?? "",
             item: line["item"]?.string, context: line["context"]?.string)

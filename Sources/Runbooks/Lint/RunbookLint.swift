@@ -83,7 +83,7 @@ struct ReferenceTypes {
     static let run = FieldType.object(
         ["id", "runbook", "user", "node", "started_at"].map { name in
             FieldType.Field(name: name, type: name == "started_at" ? .time : .text, isNullable: false)
-        } + [FieldType.Field(name: "ssh", type: .boolean, isNullable: false)])
+        } + [FieldType.Field(name: "ssh", type: .boolean, isNullable: false), FieldType.Field(name: "local_node", type: .text, isNullable: true)])
 }
 
 extension RunbookParameter {

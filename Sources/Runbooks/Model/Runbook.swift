@@ -10,6 +10,8 @@ package struct Runbook: Sendable, Hashable {
     package var vars: [Argument] = []
     /// `cluster`, `none` or `node:NAME`; nil: `cluster`, for a runbook that only reads `none`.
     package var lock: Template?
+    /// The node on whose machine its local operations always run.
+    package var site: Template?
     package var timeout = DurationValue(.seconds(3600))
     package var onFailure = FailurePolicy.abort
     package var preconditions: [ConditionEntry] = []

@@ -9,6 +9,9 @@ package struct RunPlan: Sendable, Hashable {
     /// 0 feasible; 3 a precondition blocks; 2 a postcondition fails or is unknown.
     package var exitStatus: Int32
 
+    /// The operations that the run would call, in order.
+    package let requests: [StepRequest]
+
     /// Runs a read-only step against the real cluster.
     package typealias LiveRead = @Sendable (StepRequest) async -> Result<JSONValue, BastionError>
 
@@ -28,6 +31,8 @@ package struct RunPlan: Sendable, Hashable {
         let world = SimulatedWorld(state: state, contexts: contexts)
         world.isPlan = true
         world.liveRead = liveRead
+        let lists = order.main.runbook.parameters.filter { $0.kind == .nodes }.compactMap { order.params[$0.name.value]?.elements }
+        world.namedNodes = lists.joined().compactMap(\.string)
         let engine = RunEngine(order: order, world: world)
         let result: RunResult
         do throws(RunHalt) { result = try await engine.run() } catch {
@@ -40,6 +45,7 @@ package struct RunPlan: Sendable, Hashable {
         _ order: RunOrder, _ result: RunResult, _ world: SimulatedWorld, _ memory: RunMemory, state: JSONValue, withTimes: Bool
     ) {
         let blocking = result.preconditions.filter { !$0.isPass && $0.level == "block" && !$0.isOverridden }
+        requests = world.calls.map(\.request)
         let post = result.postconditions
         var warnings = result.warnings
         if let failure = result.failure { warnings.append("step \"\(failure.step)\" would fail: \(failure.message)") }
@@ -77,6 +83,15 @@ package struct RunPlan: Sendable, Hashable {
         }
     }
 
+    /// Adds what was found out about the needs of `requests` to the preconditions.
+    package mutating func add(needs: [JudgedEntry]) {
+        document.setMember("preconditions", .array((document["preconditions"]?.elements ?? []) + needs.map(\.json)))
+        let unmet = needs.filter { !$0.isPass && !$0.isOverridden }
+        let hints = unmet.compactMap { need in need.hint.map { JSONValue.string("\(need.id): \($0)") } }
+        document.setMember("warnings", .array((document["warnings"]?.elements ?? []) + hints))
+        if !unmet.isEmpty { exitStatus = ErrorCode.preconditionFailed.exitStatus }
+    }
+
     private static func vars(_ memory: RunMemory) -> JSONValue { memory.vars[""] ?? .object([]) }
 
     /// What must be as it was for the plan to hold.
@@ -96,7 +111,14 @@ package struct RunPlan: Sendable, Hashable {
         let remote = calls.map(\.request.invocation).filter { MachineOperations.contains($0.operation) }
         let call = remote.isEmpty ? calls.first : nil
         let remoteMember = JSONValue.Member(
-            name: "remote", value: .array(remote.map { .record([("operation", .string($0.operation)), ("args", $0.arguments)]) }))
+            name: "remote", value: .array(
+                remote.map { call in
+                    let place = order.site.place(ofKind: "run", operation: call.operation, arguments: call.arguments)
+                    return .record([("operation", .string(call.operation)), ("args", call.arguments), ("on", .optional(place?.name))])
+                }))
+        let weaker = (world.weakerGuarantees[RunFrame.key(report.path, report.item)] ?? []).map {
+            JSONValue.record([("guarantee", .string($0.kind.rawValue)), ("effect", .string($0.effect)), ("duration", .string($0.duration))])
+        }
         let source = order.step(report.path)
         let definition = report.operation.flatMap { RunEngine.definition($0) }
         let given = call?.request.invocation.arguments.members?.map(\.name) ?? []
@@ -111,6 +133,7 @@ package struct RunPlan: Sendable, Hashable {
                 .init(name: "checks", value: .array((call?.checks ?? []).map(\.json))),
                 .init(name: "undo", value: undo(source, call)),
                 .init(name: "point_of_no_return", value: .bool(source?.completesForGood ?? false)),
+                .init(name: "on", value: .optional(report.place?.name)), .init(name: "weaker", value: .array(weaker)),
             ] + (remote.isEmpty ? [] : [remoteMember]))
     }
 

@@ -17,6 +17,7 @@ package enum RunbookShapes {
             FieldDefinition(
                 "vars", .map(.value), default: "{}", "values evaluated once before the preconditions, then frozen in the journal"),
             FieldDefinition("lock", .template, default: "cluster", "cluster, none or node:NAME; a runbook of risk read: none"),
+            FieldDefinition("local_node", .template, "a parameter with the node for --on; of a list, the first"),
             FieldDefinition("timeout", .duration(.any), default: "1h", "of the whole run without always"),
             FieldDefinition(
                 "on_failure", .choice(FailurePolicy.allCases.map(\.rawValue)), default: "abort", "what to do when a step fails"),

@@ -125,7 +125,7 @@ extension StepReport {
     package var json: JSONValue {
         .record([
             ("id", .string(path)), ("item", .optional(item)), ("phase", .string(phase.rawValue)), ("kind", .string(kind)),
-            ("operation", .optional(operation)), ("attempts", .integer(attempts)), ("outcome", .string(outcome)),
+            ("on", .optional(place?.name)), ("operation", .optional(operation)), ("attempts", .integer(attempts)), ("outcome", .string(outcome)),
             ("message", .string(message)), ("output", output), ("started_at", RunReport.time(startedAt)),
             ("duration_seconds", .decimal(Double(max(0, endedAt - startedAt)) / 1000)), ("recalled", .bool(isRecalled)),
         ])

@@ -34,7 +34,10 @@ struct RemoteSteps {
         for (index, invocation) in invocations.enumerated() {
             let key: String = Self.keyPrefix(of: frame.key(step)) + String(index + 1)
             if engine.memory.steps[key]?.isDone == true { continue }
-            guard var failure = try await perform(invocation, key: key) else { continue }
+            let effect: RunEffect? = effect(of: invocations[...index])
+            let result: StepFailure? = try await perform(invocation, key: key, effect: effect)
+            if let effect, result?.isUnknown != false { engine.remember(effect) }
+            guard var failure = result else { continue }
             // Nothing was run, because the machine could not be reached.
             if failure.code == .unavailable { return await fallBack(reason: failure.message) }
             failure.message = "\(invocation.operation): \(failure.message)"
@@ -43,12 +46,20 @@ struct RemoteSteps {
         return .done
     }
 
-    private func perform(_ invocation: OperationInvocation, key: String) async throws(RunStop) -> StepFailure? {
+    /// The step counts as a change from its first operation on, so that a rollback undoes it and a report lists it.
+    private func effect(of invocations: ArraySlice<OperationInvocation>) -> RunEffect? {
+        guard invocations.contains(where: RunEngine.isMutating) else { return nil }
+        var effect: RunEffect? = engine.effect(of: step, output: .object([]), frame)
+        effect?.operation = invocations.map(\.operation).joined(separator: ", ")
+        return effect
+    }
+
+    private func perform(_ invocation: OperationInvocation, key: String, effect: RunEffect?) async throws(RunStop) -> StepFailure? {
         var single: RunbookStep = .making(step.id.value, invocation.operation)
         single.title = Template(text: invocation.summary, at: .none)
         return try await engine.single(
             single, invocation, frame, key: key, timeout: step.effectiveTimeout?.duration ?? .seconds(1800),
-            context: engine.context(step, frame), phase: .remote)
+            context: engine.context(step, frame), phase: .remote, effect: effect)
     }
 
     private func fallBack(reason: String) async -> Outcome {

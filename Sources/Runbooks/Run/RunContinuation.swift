@@ -37,6 +37,7 @@ package struct RunContinuation {
         order.journal = journal
         order.memory = memory
         order.overrides = memory.overrides
+        order.site = journal.site
         order.from = journal.header?["from"]?.string
         order.only = journal.header?["only"]?.string
         return order
@@ -86,4 +87,8 @@ extension RunMemory.Step {
         let id = String(path.split(separator: "/").last ?? "")
         return [id, path].contains { name == $0 || name == RunFrame.key($0, item) || name == "\($0)[\(item ?? "")]" }
     }
+}
+
+extension Journal {
+    package var site: RunSite { RunSite(journaled: header?["local_node"]) }
 }

@@ -13,7 +13,7 @@ struct RunEffect: Sendable, Hashable {
     /// The undoing call; nil when nothing takes it back.
     var undo: OperationInvocation?
     var context: String?
-    /// Its undoing, or an `always` step that did the same, succeeded.
+    /// Its undoing, or another step that did the same, succeeded.
     var isGone = false
 
     var key: String { RunFrame.key(path, item) }
@@ -122,17 +122,27 @@ extension RunEngine {
 
     /// What the journal of an earlier part of the run says was done.
     func recallEffects() {
-        for key in memory.order {
+        for key in memory.order + memory.steps.filter({ !$0.value.isEnded }).keys.sorted() {
             guard let step = memory.steps[key] else { continue }
-            if key.hasPrefix("undo."), step.outcome == "succeeded" { markGone(String(key.dropFirst("undo.".count))) }
-            if let effect = RunEffect(step.effect, runID: order.runID), !key.hasPrefix("undo."), !key.hasPrefix("always.") {
-                effects.append(effect)
+            if key.hasPrefix("undo.") {
+                if step.outcome == "succeeded" { markGone(String(key.dropFirst("undo.".count))) }
+                continue
             }
+            markTaken(by: step)
+            guard let effect = RunEffect(step.effect, runID: order.runID), !key.hasPrefix("always.") else { continue }
+            // A manual step that was completed speaks for its remote operations.
+            if !key.hasPrefix("remote.") || ["", "failed", "warning"].contains(memory.steps[effect.key]?.outcome ?? "") { remember(effect) }
         }
-        for key in memory.order where key.hasPrefix("always.") {
-            guard let step = memory.steps[key], step.outcome == "succeeded", let operation = step.operation else { continue }
-            markTaken(by: OperationInvocation(operation, step.arguments))
-        }
+    }
+
+    /// Replaces what was known of the same step.
+    @discardableResult
+    func remember(_ new: RunEffect) -> RunEffect {
+        var effect = new
+        effect.operation = new.operation ?? effects.last { $0.key == new.key }?.operation
+        effects.removeAll { $0.key == new.key }
+        effects.append(effect)
+        return effect
     }
 
     /// A step from which no rollback comes back was completed, or begun with an outcome that is not known.
@@ -148,10 +158,11 @@ extension RunEngine {
         for index in effects.indices where effects[index].key == key { effects[index].isGone = true }
     }
 
-    /// An `always` step did what would have undone these.
-    func markTaken(by call: OperationInvocation) {
-        for index in effects.indices {
-            guard let undo = effects[index].undo, undo.operation == call.operation, undo.arguments == call.arguments else { continue }
+    /// A later step, or an `always` step, has done what would have undone these.
+    func markTaken(by step: RunMemory.Step) {
+        guard ["succeeded", "reconciled", "adopted"].contains(step.outcome) else { return }
+        for index in effects.indices where effects[index].context == step.context {
+            guard let undo = effects[index].undo, undo.operation == step.operation, undo.arguments == step.arguments else { continue }
             effects[index].isGone = true
         }
     }
@@ -171,6 +182,7 @@ extension OperationInvocation {
         if operation == MachineOperations.Kind.migrate.rawValue {
             return "pgbastion migrate step \(text("step") ?? "")\(flag("keep_paused") ? " --keep-paused" : "")  # on \(text("node") ?? "")"
         }
+        if MachineOperations.contains(operation) { return "pgbastion runbook rollback \(runID) --ssh" }
         let words = operation.split(separator: ".").joined(separator: " ")
         let options = (arguments.members ?? []).map { member -> String in
             let name = "--" + member.name.replacing("_", with: "-")

@@ -23,6 +23,7 @@ extension RunEngine {
         .record([
             ("id", .string(order.runID)), ("runbook", .string(order.main.name)), ("user", .string(order.user)),
             ("node", .string(order.host)), ("ssh", .bool(order.usesSSH || order.beganWithSSH)),
+            ("local_node", .optional(order.site.name)),
             ("started_at", .optional(Timestamp.adding(Double(result.startedAt) / 1000, to: "1970-01-01T00:00:00Z"))),
         ])
     }
@@ -86,7 +87,7 @@ extension RunEngine {
         // Only forward is left: what the run itself has changed since must not keep it from going on.
         if isAgain, isBehindPointOfNoReturn { return }
         let entries = frame.runbook.preconditions.filter { !isAgain || $0.isRechecked }
-        let judged = try await judgeAll(entries, frame, phase: "precondition")
+        let judged = try await judgeAll(entries, frame, phase: "precondition") + (frame.depth == 0 ? order.needs : [])
         if frame.depth == 0 { result.preconditions = judged }
         let failed = judged.filter { !$0.isPass && $0.level == "block" && !$0.isOverridden }
         for entry in judged where !entry.isPass && (entry.level == "warn" || entry.isOverridden) {

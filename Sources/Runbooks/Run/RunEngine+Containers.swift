@@ -197,20 +197,21 @@ extension RunEngine {
         if wasStarted, let done = manual.doneWhen, try await judge(done, frame, step).isPass {
             return .succeeded(.object([]), "reconciled")
         }
-        var sandbox: [OperationInvocation] = []
-        for call in manual.sandbox {
-            guard case .success(let arguments) = scope.arguments(call.arguments, of: RunEngine.definition(call.operation.value)) else {
-                continue
+        func invocations(_ calls: [OperationCall]) -> [OperationInvocation] {
+            calls.compactMap { call in
+                guard case .success(let arguments) = scope.arguments(call.arguments, of: RunEngine.definition(call.operation.value)) else {
+                    return nil
+                }
+                return OperationInvocation(call.operation.value, arguments, runID: order.runID)
             }
-            sandbox.append(OperationInvocation(call.operation.value, arguments, runID: order.runID))
         }
         let remote = try await RemoteSteps(engine: self, step: step, frame: frame).run(calls: manual.remote, scope: scope)
         if case .failed(let failure) = remote { return .failed(failure, nil) }
         let mayExecute = order.allowsExec && frame.runbook.metadata.capabilities.contains("exec")
         let work = ManualWork(
             step: frame.path(step), item: frame.item, instructions: scope.text(of: manual.instructions),
-            exec: mayExecute ? manual.exec.map { scope.text(of: $0) } : [], patches: manual.simulate, scope: scope, sandbox: sandbox,
-            hasSandbox: !manual.sandbox.isEmpty, isDone: remote == .done)
+            exec: mayExecute ? manual.exec.map { scope.text(of: $0) } : [], patches: manual.simulate, scope: scope,
+            sandbox: invocations(manual.sandbox), hasSandbox: !manual.sandbox.isEmpty, remote: invocations(manual.remote), isDone: remote == .done)
         let begun = try await halting { () async throws(RunHalt) in try await world.begin(work) }
         if case .failure(let error) = begun { return .failed(StepFailure(step: frame.path(step), item: frame.item, error), nil) }
         guard let done = manual.doneWhen else {

@@ -30,7 +30,14 @@ extension RunEngine {
         if let open, let known = try await reconcile(open, step, request, frame) {
             return try await verify(step, known, frame)
         }
-        let outcome = try await attempts(step, &request, frame, key: key)
+        var outcome = try await attempts(step, &request, frame, key: key)
+        // A change of membership leaves no idempotency key, and its repetition is refused if the interrupted call has succeeded.
+        if open != nil, case .failed(let failure, _) = outcome, failure.code == .notFound,
+            let state = try await freshState(request.context).value,
+            OperationEffect.of(request.invocation.operation).isSatisfied(state, request.invocation)
+        {
+            outcome = .succeeded(.record([("already_so", .bool(false))]), "reconciled")
+        }
         return try await verify(step, outcome, frame)
     }
 
@@ -43,6 +50,7 @@ extension RunEngine {
         var request = request
         // A later attempt had its own key.
         request.key = keyed(request.key, attempt: open.attempts)
+        request.startedAt = open.startedAt
         if case .resume(let choice) = order.mode {
             if choice.skipsStep {
                 warnings.append("step \"\(frame.path(step))\" counts as done by --skip-step")
@@ -70,14 +78,15 @@ extension RunEngine {
     }
 
     /// A backup is not idempotent, but a second one does no harm.
-    private static func isSafeToRepeat(_ operation: String) -> Bool {
+    static func isSafeToRepeat(_ operation: String) -> Bool {
         operation == "backup.create" || definition(operation)?.isIdempotent ?? true
     }
 
-    private func unknown(_ step: RunbookStep, _ frame: RunFrame) -> StepFailure {
+    func unknown(_ step: RunbookStep, _ frame: RunFrame, cause: BastionError? = nil) -> StepFailure {
         var failure = StepFailure(
-            step: frame.path(step), item: frame.item, .timeout, "the outcome of the operation is unknown",
-            hint: "check the cluster, then resume with --retry-step or --skip-step, or abort")
+            step: frame.path(step), item: frame.item, .timeout,
+            "the outcome of the operation is unknown" + (cause.map { ": \($0.message)" } ?? ""),
+            hint: "resume checks it again; or check it yourself, then resume with --retry-step or --skip-step, or abort")
         failure.isUnknown = true
         return failure
     }
@@ -115,6 +124,7 @@ extension RunEngine {
             request.key = keyed(base, attempt: before + attempt)
             _ = try await start(
                 step, frame, operation: request.invocation.operation, arguments: request.invocation.arguments, attempt: before + attempt)
+            request.startedAt = memory.steps[key]?.startedAt ?? 0
             let refusal = try await prepare(step, frame)
             let answer: Result<JSONValue, BastionError>
             if let refusal { answer = .failure(refusal) } else { answer = try await called(request) }
@@ -122,6 +132,7 @@ extension RunEngine {
             switch answer {
             case .success(let output): return .succeeded(output, "succeeded")
             case .failure(let error):
+                if error.hasUnknownOutcome { return .failed(unknown(step, frame, cause: error), nil) }
                 last = StepFailure(step: frame.path(step), item: frame.item, error)
                 // What this machine did itself is known.
                 let isRemote = !RunEngine.isLocal(request.invocation.operation)
@@ -139,7 +150,7 @@ extension RunEngine {
         return .failed(last, nil)
     }
 
-    private var isRetriedByOperator: Bool {
+    var isRetriedByOperator: Bool {
         if case .resume(let choice) = order.mode { choice.retriesStep } else { false }
     }
 

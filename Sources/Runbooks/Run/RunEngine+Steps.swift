@@ -66,6 +66,7 @@ extension RunEngine {
     private func recall(_ step: RunbookStep, _ known: RunMemory.Step, _ frame: inout RunFrame) async throws(RunStop) {
         frame.outputs[step.id.value] = known.output
         var report = StepReport(phase: .step, path: frame.path(step), item: frame.item, kind: step.kind.name, operation: known.operation)
+        report.place = order.site.place(ofKind: step.kind.name, operation: known.operation, arguments: known.arguments)
         report.outcome = known.outcome
         report.message = known.message
         report.output = known.output
@@ -135,11 +136,12 @@ extension RunEngine {
     /// - Returns: Whether an earlier part of the run had started the step already.
     func start(
         _ step: RunbookStep, _ frame: RunFrame, key: String? = nil, operation: String? = nil, arguments: JSONValue = .null,
-        attempt: Int = 1, phase: StepReport.Phase = .step
+        attempt: Int = 1, phase: StepReport.Phase = .step, effect: RunEffect? = nil
     ) async throws(RunStop) -> Bool {
         let key = key ?? frame.key(step)
         let known = memory.steps[key]
         var report = StepReport(phase: phase, path: frame.path(step), item: frame.item, kind: step.kind.name, operation: operation)
+        report.place = order.site.place(ofKind: step.kind.name, operation: operation, arguments: arguments)
         report.attempts = attempt
         report.startedAt = world.now
         await world.report(.started(report, title: step.title?.source ?? step.id.value))
@@ -149,7 +151,7 @@ extension RunEngine {
                 ("id", .string(frame.path(step))), ("item", .optional(frame.item)), ("key", .string(key)), ("attempt", .integer(attempt)),
                 ("step_kind", .string(step.kind.name)), ("operation", .optional(operation)), ("args", arguments),
                 ("context", .optional(context(step, frame))),
-            ])
+            ] + (effect.map { [("effect", $0.json)] } ?? []))
         return known.map { !$0.isEnded } ?? false
     }
 
@@ -171,9 +173,9 @@ extension RunEngine {
             try await record(step, frame, key: key, outcome: "skipped", output: frame.outputs[step.id.value] ?? .null, message: reason)
         case .succeeded(let output, let word):
             frame.outputs[step.id.value] = output
-            let effect = effect(of: step, output: output, frame)
-            if let effect { effects.append(effect) }
+            let effect = effect(of: step, output: output, frame).map { remember($0) }
             try await record(step, frame, key: key, outcome: word, output: output, message: "", effect: effect)
+            if let done = memory.steps[key] { markTaken(by: done) }
         case .failed(let failure, let forced):
             try await fail(step, failure, forced ?? policy(step, frame), &frame)
         }
@@ -217,6 +219,7 @@ extension RunEngine {
             ])
         var report = StepReport(
             phase: phase, path: frame.path(step), item: frame.item, kind: step.kind.name, operation: started?.operation)
+        report.place = order.site.place(ofKind: step.kind.name, operation: started?.operation, arguments: started?.arguments ?? .null)
         report.outcome = outcome
         report.message = message
         report.output = output

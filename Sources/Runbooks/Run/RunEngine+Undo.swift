@@ -68,29 +68,37 @@ extension RunEngine {
                 warnings.append("always \"\(step.id.value)\": \(failed.message)")
                 first = first ?? failed
             } else {
-                markTaken(by: invocation)
+                memory.steps[key].map { markTaken(by: $0) }
             }
         }
         return first
     }
 
     /// One call outside the order of the steps: asked for by its key when it was started before.
+    ///
+    /// - Parameter effect: It stands from the start of the call, unless the call is known to have failed.
     func single(
         _ step: RunbookStep, _ invocation: OperationInvocation, _ frame: RunFrame, key: String, timeout: Duration, context: String?,
-        phase: StepReport.Phase
+        phase: StepReport.Phase, effect: RunEffect? = nil
     ) async throws(RunStop) -> StepFailure? {
-        let request = StepRequest(
+        var request = StepRequest(
             step: frame.path(step), item: frame.item, invocation: invocation, key: "\(order.runID)/\(key)/g\(memory.generation)",
             timeout: timeout, context: context, isMutating: RunEngine.isMutating(invocation), overrides: order.overrides)
         var answer: Result<JSONValue, BastionError>?
-        if let open = memory.steps[key], !open.isEnded,
-            case .finished(let known) = try await halting({ () async throws(RunHalt) in try await world.outcome(of: request) })
-        {
-            answer = known
+        let isOnMachine = MachineOperations.contains(invocation.operation)
+        if let open = memory.steps[key], !open.isEnded {
+            request.startedAt = open.startedAt
+            switch try await halting({ () async throws(RunHalt) in try await world.outcome(of: request) }) {
+            case .finished(let known): answer = known
+            case .neverHeard: break
+            case .unknown where RunEngine.isSafeToRepeat(invocation.operation): break
+            case .running, .unknown: if isOnMachine, !isRetriedByOperator { return unknown(step, frame) }
+            }
         }
         if answer == nil {
             _ = try await start(
-                step, frame, key: key, operation: invocation.operation, arguments: invocation.arguments, phase: phase)
+                step, frame, key: key, operation: invocation.operation, arguments: invocation.arguments, phase: phase, effect: effect)
+            request.startedAt = memory.steps[key]?.startedAt ?? 0
             let refusal = try await halting { () async throws(RunHalt) in
                 try await world.prepare("\(phase.rawValue):\(frame.path(step))", item: frame.item)
             }
@@ -101,12 +109,13 @@ extension RunEngine {
             }
         }
         switch answer {
+        case .failure(let error)? where isOnMachine && error.code == .timeout: return unknown(step, frame, cause: error)
         case .failure(let error)?:
             let failure = StepFailure(step: frame.path(step), item: frame.item, error)
             try await record(step, frame, key: key, outcome: "failed", output: .null, message: failure.message, phase: phase)
             return failure
         case .success(let output)?:
-            try await record(step, frame, key: key, outcome: "succeeded", output: output, message: "", phase: phase)
+            try await record(step, frame, key: key, outcome: "succeeded", output: output, message: "", effect: effect, phase: phase)
             return nil
         case nil: return nil
         }

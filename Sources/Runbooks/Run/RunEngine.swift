@@ -70,7 +70,7 @@ package final class RunEngine {
                     ("host", .string(order.host)), ("version", .string(order.version)),
                     ("overrides", .array(order.overrides.map { .string($0) })), ("from", .optional(order.from)),
                     ("only", .optional(order.only)),
-                ] + (order.usesSSH ? [("ssh", .bool(true))] : []))
+                ] + (order.usesSSH ? [("ssh", .bool(true))] : []) + (order.site.journaled.map { [("local_node", $0)] } ?? []))
         } else {
             try await write(
                 .resumed,

@@ -49,6 +49,9 @@ package struct RunOrder: Sendable {
     package var allowsExec = false
     /// `--ssh`. It is never taken from the journal: each command allows it anew.
     package var usesSSH: Bool = false
+    package var site: RunSite = .here
+    /// What the steps need of machines, files and API tokens, as it was found before the run. These are preconditions too.
+    package var needs: [JudgedEntry] = []
     package var stepwise = false
     package var from: String?
     package var only: String?

@@ -94,6 +94,7 @@ package struct StepReport: Sendable, Hashable {
     package var item: String?
     package var kind: String
     package var operation: String?
+    package var place: StepPlace?
     package var attempts = 0
     /// `succeeded skipped failed reconciled adopted warning unknown`
     package var outcome = ""
@@ -130,4 +131,14 @@ package struct JudgedEntry: Sendable, Hashable {
     package var isOverridden = false
 
     package var isPass: Bool { status == "pass" }
+}
+
+extension JudgedEntry {
+    /// One of `RunOrder.needs`.
+    package init(need id: String, problem: BastionError?, isOverridden: Bool) {
+        let message: String = problem.map { StepFailure(step: id, $0).message } ?? "available"
+        self.init(
+            id: id, level: "block", status: problem == nil ? "pass" : "fail", message: message, hint: problem?.hint,
+            isOverridden: isOverridden && problem != nil)
+    }
 }

@@ -63,6 +63,22 @@ package struct StepRequest: Sendable, Hashable {
     package var context: String?
     package var isMutating: Bool
     package var overrides: [String]
+    /// When the journal says that this attempt began.
+    var startedAt: Int64 = 0
+
+    /// Names the attempt to a machine, also after the run was resumed.
+    package var attemptID: String { "\(invocation.runID)/\(RunFrame.key(step, item))/\(invocation.operation)/\(startedAt)" }
+}
+
+extension BastionError {
+    private static let unknownOutcomeCheck: String = "outcome.known"
+
+    /// The connection was lost while a machine was at work, and the machine could not be asked since.
+    package static func unknownOutcome(_ message: String, detail: String?) -> BastionError {
+        BastionError(.timeout, message, detail: detail, checks: [FailedCheck(id: unknownOutcomeCheck)])
+    }
+
+    var hasUnknownOutcome: Bool { checks.first?.id == Self.unknownOutcomeCheck }
 }
 
 package enum KeyOutcome: Sendable {
@@ -103,6 +119,8 @@ package struct ManualWork: Sendable {
     package var scope: EvaluationScope
     package var sandbox: [OperationInvocation]
     package var hasSandbox: Bool
+    /// Its `remote` list, whoever does the work.
+    var remote: [OperationInvocation] = []
     /// Its remote operations have done it: nobody is asked.
     package var isDone: Bool = false
 }

@@ -164,6 +164,10 @@ extension SimulatedState {
                 ("raft.last_term", self["raft.term"]), ("raft.cluster_id", self["cluster.id"]), ("reachable", .bool(true)),
                 ("last_seen_seconds", .integer(0)),
             ])
+        let members = self["synchronous.members"].elements ?? []
+        if !members.isEmpty, name != primary, !members.contains(.string(name)) {
+            self["synchronous.members"] = .array((members + [.string(name)]).sorted { $0.plainText < $1.plainText })
+        }
         if let address { setNode(name, [("address", .string(String(address.split(separator: ":").first ?? Substring(address))))]) }
         refreshMembership()
     }

@@ -90,6 +90,7 @@ extension SimulatedOperation {
         SimulatedOperation("upgrade-check") { state, call in
             .record([("ready", .bool(true)), ("checks", .array([])), ("from", state["versions.min"]), ("to", .optional(call.text("to")))])
         },
+        SimulatedOperation("hba.show") { _, _ in .record([("version", .integer(1))]) },
         SimulatedOperation("doctor") { _, _ in .record([("ok", .bool(true))]) },
         SimulatedOperation("raft.status") { state, _ in
             .record([
@@ -112,6 +113,14 @@ extension SimulatedState {
         self["local.data_dir"] = .string(kind)
         self["local.cluster_id"] = .string("simulated")
         self["local.epoch"] = .integer((self["local.epoch"].integer ?? self["cluster.epoch"].integer ?? 0) + 1)
+    }
+
+    mutating func addFormerMembers(named names: [String]) {
+        for name in names where node(name) == nil {
+            let address = self["local.members"].elements?.first { $0["name"]?.string == name }?["address"]
+            let raft: JSONValue = ["suffrage": "none", "reachable": .bool(false)]
+            nodes.append(["name": .string(name), "address": address ?? .null, "role": "unknown", "healthy": .bool(false), "raft": raft])
+        }
     }
 
     mutating func putLocalBack() {

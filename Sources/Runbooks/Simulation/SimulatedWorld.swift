@@ -21,9 +21,13 @@ package final class SimulatedWorld: RunWorld {
     package var crashAtLine: Int?
     /// Nothing is refused: a plan shows what the checks say instead.
     package var isPlan = false
+    /// The nodes that the operator has named. While no daemon runs, the state lists none; a restore or a recovery brings them back.
+    var namedNodes: [String] = []
     /// Set for a plan of the live cluster.
     var liveRead: RunPlan.LiveRead?
     package private(set) var calls: [SimulatedCall] = []
+    /// By step and loop item.
+    private(set) var weakerGuarantees: [String: [WeakerGuarantee]] = [:]
     private var lockHolder: String?
     /// The documents before the present step.
     private var before: [String: JSONValue] = [:]
@@ -105,6 +109,12 @@ package final class SimulatedWorld: RunWorld {
             if case .success(let output) = answer { calls.append(SimulatedCall(request: request, output: output, changes: [], checks: [])) }
             return answer
         }
+        // Only `hba.set` changes the access rules, so a cluster that exists still knows them.
+        if let liveRead, request.invocation.operation == "hba.show", !executions.contains(where: { $0.operation == "hba.set" }),
+            case .success(let output) = await liveRead(request)
+        {
+            return .success(output)
+        }
         let outcome = perform(request)
         keys[request.key] = outcome
         return outcome
@@ -132,7 +142,11 @@ package final class SimulatedWorld: RunWorld {
         let refusal = isSo || !request.isMutating ? nil : review.refusal
         if !isPlan, let refusal { return .failure(refusal) }
         do throws(BastionError) {
+            if !isSo, !MachineOperations.contains(request.invocation.operation) {
+                noteWeaker(by: [request.invocation], step: RunFrame.key(request.step, request.item), state: state.document)
+            }
             let output = try operation.perform(on: &state, request.invocation)
+            if ["restored", "recovered"].contains(state["local.data_dir"].string) { state.addFormerMembers(named: namedNodes) }
             calls.append(
                 SimulatedCall(
                     request: request, output: output, changes: StateDifference.between(states[context]?.document ?? .null, state.document),
@@ -151,6 +165,10 @@ package final class SimulatedWorld: RunWorld {
         } catch {
             return .failure(error)
         }
+    }
+
+    private func noteWeaker(by calls: [OperationInvocation], step: String, state: JSONValue) {
+        weakerGuarantees[step] = calls.flatMap { WeakerGuarantee.of(operation: $0.operation, input: $0.arguments, state: state) }
     }
 
     package func outcome(of request: StepRequest) -> KeyOutcome {
@@ -181,6 +199,7 @@ package final class SimulatedWorld: RunWorld {
     /// The work is done at once: its `simulate` patches say what it changes.
     package func begin(_ work: ManualWork) -> Result<Void, BastionError> {
         executions.append(RunExecution(step: work.step, item: work.item, operation: "manual", isMutating: !work.patches.isEmpty))
+        noteWeaker(by: work.remote, step: RunFrame.key(work.step, work.item), state: finalState)
         for patch in work.patches { apply(patch, scope: work.scope, context: nil) }
         states[""]?.refreshVersions()
         return .success(())

@@ -17,9 +17,9 @@ package struct Coverage {
         self.file = file
     }
 
-    /// Runbooks without a case in the sandbox: it has no second cluster, no data backup, no Patroni and only one version of PostgreSQL.
+    /// Runbooks without a case in the sandbox: it has no machines, second cluster, data backup, Patroni or second PostgreSQL.
     static let exemptFromSandbox: Set<String> = [
-        "blue-green-cutover", "restore-from-backup", "pitr", "migrate-from-patroni", "major-upgrade",
+        "blue-green-cutover", "restore-from-backup", "pitr", "migrate-from-patroni", "major-upgrade", "create-cluster",
     ]
 
     package var findings: [RunbookDiagnostic] {

@@ -1,6 +1,6 @@
 import Operations
 
-/// What a manual step's `remote` list can do on a node's machine. Each operation can be repeated safely.
+/// What a manual step's `remote` list can do on a node's machine. Each operation but `run` can be repeated safely.
 package enum MachineOperations {
     package enum Kind: String, Sendable, CaseIterable {
         case install = "machine.install"
@@ -13,6 +13,10 @@ package enum MachineOperations {
         case migrate = "machine.migrate"
         case archive = "machine.archive"
         case setAside = "machine.set-aside"
+        case check = "machine.check"
+        case run = "machine.run"
+        case reboot = "machine.reboot"
+        case context = "machine.context"
     }
 
     package static func contains(_ operation: String) -> Bool { Kind(rawValue: operation) != nil }
@@ -27,6 +31,7 @@ package enum MachineOperations {
                 parameters: [
                     ParameterDefinition(name: "file", kind: .text, help: "absolute path on this machine", isRequired: true),
                     ParameterDefinition(name: "sha256", kind: .text, help: "expected checksum of the file"),
+                    flag("initial", help: "add PostgreSQL and pgBackRest if they are missing; never replace the program of a node"),
                 ])
         case .start: make(kind, summary: "start the service", parameters: [flag("enable", help: "also at boot")])
         case .stop:
@@ -41,12 +46,26 @@ package enum MachineOperations {
                 risk: .destructive)
         case .join:
             make(
-                kind, summary: "configure a machine that has no configuration to join this node's cluster",
-                parameters: [ParameterDefinition(name: "backup", kind: .text, help: "backup with the site's files, if readable there")])
+                kind, summary: "give a machine without cluster state the settings and secrets of a member",
+                parameters: [ParameterDefinition(name: "backup", kind: .text, help: "no effect: the files come from a member")])
         case .report: make(kind, summary: "fetch a stopped survivor's position for the run's raft.recover steps", risk: .reads)
         case .archive:
             make(kind, summary: "archive the WAL that the node still has", parameters: [flag("stop", help: "as for `archive push`")])
         case .setAside: make(kind, summary: "stop PostgreSQL and move the data of a stopped node aside", risk: .disruptive)
+        case .check:
+            make(
+                kind, summary: "fail unless the machine is as expected; plans and runs check this before the first change",
+                parameters: [
+                    flag("empty", help: "it has no configuration, cluster state or PostgreSQL data"),
+                    ParameterDefinition(name: "locations", kind: .textList, help: "those that are paths have a parent directory"),
+                ], risk: .reads)
+        case .run:
+            make(
+                kind, summary: "run a shell command as root",
+                parameters: [ParameterDefinition(name: "command", kind: .text, help: "for `sh -e`; never a secret", isRequired: true)],
+                risk: .disruptive)
+        case .reboot: make(kind, summary: "reboot the machine, and wait until it has booted", risk: .disruptive)
+        case .context: make(kind, summary: "save the node's API token, CA and pgBackRest configuration here, as its cluster's context")
         case .migrate:
             make(
                 kind, summary: "run one step of the migration from Patroni; `check` first writes a missing configuration",
@@ -70,6 +89,8 @@ package enum MachineOperations {
             ParameterDefinition(name: "node", kind: .nodeName, help: "name of the node", isRequired: true),
             ParameterDefinition(name: "address", kind: .address, help: "its address, if the cluster does not know it"),
         ]
-        return .local(kind.rawValue, summary, parameters: common + parameters, risk: risk)
+        var definition: OperationDefinition = .local(kind.rawValue, summary, parameters: common + parameters, risk: risk)
+        definition.isIdempotent = kind != .run
+        return definition
     }
 }

@@ -12,7 +12,7 @@ package struct OperationVocabulary: Sendable {
         var found: [OperationEntry] = Catalogue.operations.map { operation in
             OperationEntry(operation.definition, outputs: { operation.outputSchema })
         }
-        found += BackupOperations.definitions.map { definition in
+        found += (BackupOperations.definitions + [DataBackupOperations.setup]).map { definition in
             OperationEntry(definition, outputs: { definition.command.outputSchema() ?? .object([]) })
         }
         found += RecoveryOperations.steps.map { OperationEntry($0, fields: RecoveryOperations.outputs(of: $0.name)) }

@@ -93,8 +93,9 @@ private struct RunbookSession {
         }
         if arguments.flag("ssh") {
             runner.ssh = try SSHDestinations(hosts: arguments.list("ssh_host"))
-        } else if !arguments.list("ssh_host").isEmpty {
-            throw BastionError(.usage, "--ssh-host needs --ssh")
+            runner.siteNode = arguments.text("on")
+        } else if !arguments.list("ssh_host").isEmpty || arguments.text("on") != nil {
+            throw BastionError(.usage, "\(arguments.text("on") == nil ? "--ssh-host" : "--on") needs --ssh")
         }
         return runner
     }
@@ -127,7 +128,7 @@ private struct RunbookSession {
         let result = finished.report.result
         var lines = ["\(finished.report.runbook.name): \(result.status.rawValue)"]
         if let failure = result.failure {
-            lines.append("  \(failure.step): \(failure.message)")
+            lines.append("  " + (failure.message.hasPrefix("\(failure.step): ") ? "" : "\(failure.step): ") + failure.message)
             if let hint = failure.hint { lines.append("  hint: \(hint)") }
         }
         lines += result.remaining.map {

@@ -1,0 +1,105 @@
+import ClusterModel
+import Host
+import Operations
+import Recovery
+import Runbooks
+
+/// A node's machine as the site of a run on another machine (decision 0073). It also relays requests to that node's daemon.
+struct RemoteSite: OperationInvoker {
+    let machine: NodeMachine
+    /// The node's version does not serve a `SiteRequest`. Its backup commands are enough for the upgrade runbooks.
+    var isOlderVersion: Bool = false
+
+    /// For the repository of `backup.setup`, which stores them.
+    private static let credentialVariables: [String] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]
+
+    /// For a request that changes nothing on the machine.
+    func ask(_ request: SiteRequest, timeout: Duration = .seconds(120)) async throws(BastionError) -> JSONValue {
+        try SiteRequest.answer(in: try await machine.read(try request.script, timeout: timeout), node: machine.node)
+    }
+
+    func settings() async throws(BastionError) -> PeerSettings {
+        try JSONText.decode(PeerSettings.self, from: try await ask(.settings))
+    }
+
+    func state() async throws(BastionError) -> JSONValue {
+        do throws(BastionError) { return try await ask(.state(node: machine.node)) } catch {
+            guard error.checks.first?.id == SiteRequest.installedCheck else { throw error }
+            return try LocalStateReader.stateOfBareMachine(named: machine.node)
+        }
+    }
+
+    func invoke(_ call: DaemonCall) async throws(BastionError) -> OperationEnvelope {
+        let request: SiteRequest.Call = SiteRequest.Call(
+            operation: call.operation, input: call.input.jsonText, requestID: call.requestID, idempotencyKey: call.idempotencyKey,
+            isDryRun: call.dryRun, waitLimit: call.waitLimit, timeout: call.timeout, overrides: call.overrides, runID: call.runID,
+            fencing: call.fencing)
+        return try OperationEnvelope(parsing: try await ask(.call(request), timeout: call.timeout + .seconds(30)).bytes)
+    }
+
+    // MARK: Local operations
+
+    /// - Parameter request: nil for an operation that only reads.
+    func perform(_ call: OperationInvocation, as request: StepRequest?, fencing: UInt64?) async throws(BastionError) -> OperationResult {
+        let script: MachineScript = try script(of: call, isDryRun: false, fencing: fencing)
+        guard let request else { return try result(in: try await machine.read(script)) }
+        guard request.isMutating else { return try result(in: try await machine.read(script, timeout: request.timeout)) }
+        return try result(in: try await machine.change(script, attemptID: request.attemptID, timeout: request.timeout))
+    }
+
+    func rehearse(_ call: OperationInvocation) async throws(BastionError) {
+        _ = try result(in: try await machine.read(try script(of: call, isDryRun: true, fencing: nil)))
+    }
+
+    func outcome(of request: StepRequest) async -> KeyOutcome {
+        await machine.record(of: request.attemptID, until: .now + request.timeout, reboots: false)
+            .outcome { (output) throws(BastionError) in try result(in: output).data }
+    }
+
+    private func script(of call: OperationInvocation, isDryRun: Bool, fencing: UInt64?) throws(BastionError) -> MachineScript {
+        guard !isOlderVersion else { return try commandScript(of: call, isDryRun: isDryRun) }
+        var reports: [String] = []
+        for path in call.operation == RecoveryOperations.raftRecover.name ? call.list("with") : [] {
+            guard let text = try Files.read(path) else { throw BastionError(.notFound, "there is no file \"\(path)\" on this machine") }
+            reports.append(text)
+        }
+        var environment: [String: String] = [:]
+        for name in call.operation == DataBackupOperations.setup.name ? Self.credentialVariables : [] {
+            environment[name] = ExternalTool.variable(name)
+        }
+        let operation: SiteRequest.LocalOperation = SiteRequest.LocalOperation(
+            name: call.operation, arguments: call.arguments.jsonText, reports: reports, environment: environment, isDryRun: isDryRun,
+            runID: call.runID, fencing: fencing)
+        return try SiteRequest.operation(operation).script
+    }
+
+    /// Status 2 is a finding, not a failure.
+    private func commandScript(of call: OperationInvocation, isDryRun: Bool) throws(BastionError) -> MachineScript {
+        guard let definition = BackupOperations.definitions.first(where: { $0.name == call.operation }) else {
+            throw BastionError(.preconditionFailed, "\(call.operation) needs pgbastion 1.2.0 or later on \(machine.node)")
+        }
+        var (options, operands): ([String], [String]) = (["--output=json", "--no-input"] + (isDryRun ? ["--dry-run"] : []), [])
+        for argument in call.arguments.members ?? [] where argument.value != .bool(false) {
+            let values: [String] = (argument.value.elements ?? [argument.value]).map(\.plainText)
+            let option: String = "--" + argument.name.replacing("_", with: "-")
+            if definition.parameters.contains(where: { $0.name == argument.name && $0.position != nil }) {
+                operands += values
+            } else {
+                options += argument.value == .bool(true) ? [option] : values.map { "\(option)=\($0)" }
+            }
+        }
+        let words: [String] = definition.words + options + (operands.isEmpty ? [] : ["--"] + operands)
+        return MachineScript(
+            body: #"eval "pgbastion $words" || [ $? = 2 ]"#, variables: ["words": words.map(ShellWord.quoted).joined(separator: " ")])
+    }
+
+    private func result(in output: NodeMachine.Output) throws(BastionError) -> OperationResult {
+        for line in NodeMachine.shown(output.errorLines.joined(separator: "\n")).split(separator: "\n") {
+            machine.console.note("  \(line)")
+        }
+        guard !isOlderVersion else { return OperationResult(text: "", data: try OperationEnvelope(parsing: Array(output.text.utf8)).get()) }
+        let answer: JSONValue = try SiteRequest.answer(in: output, node: machine.node)
+        let lines: [String] = (answer["text"]?.string ?? "").split(separator: "\n").map { VisibleText.line(String($0)) }
+        return OperationResult(text: lines.joined(separator: "\n"), data: answer["data"] ?? .object([]))
+    }
+}

@@ -1,0 +1,123 @@
+import ClusterModel
+import ConfigFiles
+import Glibc
+import Host
+import LocalNode
+import Operations
+import Runbooks
+
+/// How one run reaches its cluster, its site and the nodes' machines.
+struct RunAccess: Sendable {
+    let site: RunSite
+    /// A way to the daemons of a context; nil: the run's own cluster.
+    let connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
+    let local: LocalExecutor
+    let states: StateFetcher
+    private let runner: RunbookRunner
+
+    /// - Parameter state: If it is known already, it tells the site's cluster and version.
+    init(runner: RunbookRunner, site: RunSite, isOffline: Bool, state: JSONValue? = nil) throws(BastionError) {
+        var local = runner.localExecutor(runner.siteConfiguration ?? runner.configurationPath)
+        var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker = { context throws(BastionError) in
+            PacedInvoker(base: try runner.connect(context))
+        }
+        if case .machine(let node, let address, let relaysRequests) = site {
+            guard let ssh = runner.ssh else {
+                throw BastionError(.usage, "the run works on the machine of \(node)", hint: "pass --ssh")
+            }
+            let locator = MachineLocator(destinations: ssh, console: runner.console, states: state.map { [$0] } ?? [])
+            let version: SemanticVersion? = locator.entry(of: node)?["version"]?.string.flatMap { SemanticVersion($0) }
+            let remote = RemoteSite(
+                machine: try locator.machine(node: node, address: address),
+                isOlderVersion: version.map { $0.major == 1 && $0.minor < 2 } ?? false)
+            local.site = remote
+            if relaysRequests {
+                connect = { [own = connect] context throws(BastionError) in context == nil ? remote : try own(context) }
+            }
+        }
+        if site == .none {
+            local.usesAPI = true
+            local.connect = { [connect] () throws(BastionError) in try connect(nil) }
+        }
+        let reader = LocalStateReader(
+            configurationPath: local.configurationPath(nil), fallbackName: runner.hands?.localNode ?? RunbookRunner.hostName(),
+            archives: local)
+        states = StateFetcher(connect: connect, offline: isOffline ? local.site.map { .remote($0) } ?? .here(reader) : nil)
+        (self.runner, self.site, self.connect, self.local) = (runner, site, connect, local)
+    }
+
+    /// Chooses the site of a new run.
+    static func starting(
+        _ runbook: Runbook, given: [String: JSONValue], runner: RunbookRunner
+    ) async throws(BastionError) -> (access: RunAccess, state: JSONValue) {
+        let isOffline: Bool = runbook.metadata.scope == .offline
+        let (site, known): (RunSite, JSONValue?) = try await site(of: runbook, given: given, runner: runner)
+        let state: JSONValue = try await RunAccess(runner: runner, site: site, isOffline: isOffline, state: known).states.state()
+        return (try RunAccess(runner: runner, site: site, isOffline: isOffline, state: state), state)
+    }
+
+    private static func site(
+        of runbook: Runbook, given: [String: JSONValue], runner: RunbookRunner
+    ) async throws(BastionError) -> (RunSite, JSONValue?) {
+        if runbook.site != nil, runner.hands == nil {
+            // Safety: the present context may be another cluster's, with nodes of the same names.
+            let node: String? = runbook.siteNode(params: try ParameterValues.resolve(runbook, given: given, state: nil))
+            if let node { return (.machine(node: node, address: nil, relaysRequests: true), nil) }
+        }
+        let isOffline: Bool = runbook.metadata.scope == .offline
+        guard runner.siteNode != nil || runner.isWorkstation else { return (.here, nil) }
+        guard runner.ssh != nil else { return (isOffline ? .here : .none, nil) }
+        var known: JSONValue?
+        do throws(BastionError) { known = try await StateFetcher(connect: runner.connect).state() } catch {
+            guard isOffline || runner.siteNode != nil else { throw error }
+        }
+        let state: StatePlace = StatePlace(known ?? .null)
+        let primary: String? = state.isTrue("raft.has_quorum") ? state.string("primary.name") : nil
+        if let node = runner.siteNode ?? primary ?? (isOffline ? nil : state.string("seen_by")) {
+            let address: String? = state.node(node)?.string("address")
+            return (.machine(node: node, address: address, relaysRequests: isOffline || runner.siteNode != nil), known)
+        }
+        // A machine that is about to be restored has no configuration either.
+        guard geteuid() != 0 || known != nil else { return (.here, nil) }
+        guard runbook.metadata.risk.value != .reads else { return (.here, nil) }
+        throw BastionError(.usage, "runbook \"\(runbook.name)\" works on a node, and this machine is none", hint: "name it with --on NODE")
+    }
+
+    /// - Parameters:
+    ///   - states: The newest first.
+    ///   - assumedNode: What this machine is about to be called, if it has no configuration yet.
+    /// - Returns: nil without `--ssh`.
+    func machines(states: [JSONValue], assumedNode: String? = nil) -> MachineExecutor? {
+        guard let ssh = runner.ssh else { return nil }
+        let path: String = local.configurationPath(nil)
+        var locator = MachineLocator(
+            destinations: ssh, console: runner.console, localNode: site == .here ? assumedNode : nil, states: states)
+        do throws(BastionError) { locator.localNode = try RecoverySite(configurationPath: path, tokenFiles: .skip).node.rawValue } catch {}
+        return MachineExecutor(locator: locator, site: site, configurationPath: path, contextsPath: ContextFile.path(runner.environment))
+    }
+}
+
+/// One question to a daemon.
+package struct StateFetcher: Sendable {
+    /// Who adds `local` to the state document of an offline runbook.
+    enum Offline: Sendable {
+        case here(LocalStateReader)
+        case remote(RemoteSite)
+    }
+
+    var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker
+    var offline: Offline?
+
+    func ask(_ operation: String, _ input: JSONValue) async throws(BastionError) -> JSONValue {
+        let call = DaemonCall(operation: operation, input: input, requestID: .random("runbook-"), timeout: .seconds(10))
+        return try await connect(nil).invoke(call).get()
+    }
+
+    func state() async throws(BastionError) -> JSONValue {
+        if case .remote(let site) = offline { return try await site.state() }
+        let answer: Result<JSONValue, BastionError>
+        do throws(BastionError) { answer = .success(try await ask("state.export", .object([]))) } catch { answer = .failure(error) }
+        guard case .here(let local) = offline else { return try answer.get() }
+        return try await local.completed(answer).get()
+    }
+}
