@@ -27,7 +27,7 @@ BUILD_PACKAGES = libpq-dev libssl-dev libsqlite3-dev libyaml-dev libarchive-dev 
 TEST_PACKAGES = debhelper xz-utils postgresql postgresql-contrib pgbackrest spin gcc e2fsprogs jq curl procps iproute2 iputils-ping tcpdump \
 	util-linux openssl zsh fish groff-base prometheus chromium python3 python3-venv python3-pytest openssh-server openssh-client \
 	netcat-openbsd iptables lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg \
-	locales patroni python3-etcd etcd-server haproxy
+	locales sudo patroni python3-etcd etcd-server haproxy
 LONG_TEST_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-java libhikaricp-java libslf4j-java xfsprogs debootstrap buildah
 
 # Debian's Python, which user postgres can read. K selects tests by name, as `pytest -k` does.

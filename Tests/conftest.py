@@ -47,3 +47,9 @@ def lab(request, program):
     made.open()
     yield made
     made.close(request.node.stash.get(FAILURE, None))
+
+
+@pytest.fixture
+def desk(lab):
+    """The operator's workstation. `lab.cluster` gives it a context."""
+    return lab.add_workstation()

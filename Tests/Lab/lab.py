@@ -14,6 +14,7 @@ from .clients import Ledger, Watcher, Writer, superuser_session, two_writers
 from .commands import Failure, expect, run, wait
 from .machine import Machine, remove_cgroup
 from .wire import SQLError
+from .workstation import Workstation
 
 SERVER_LOG = "/var/lib/pgbastion/postgresql/postgresql.log"
 
@@ -41,6 +42,7 @@ class Lab:
         self.cluster_name = "main"
         self.is_synchronous = True
         self.machines: list[Machine] = []
+        self.workstation: Workstation | None = None
         self.watchers: list[Watcher] = []
         self.writers: list[Writer] = []
         self.ledger = Ledger()
@@ -112,7 +114,16 @@ class Lab:
             self.watchers[-1].start()
         if boot:
             machine.power_on()
+        if boot and self.workstation:
+            self.workstation.admit_to(machine)
         return machine
+
+    def add_workstation(self) -> Workstation:
+        """Before any other machine. The nodes' API then listens on the network."""
+        workstation = self.machine("desk", watched=False, kind=Workstation)
+        workstation.prepare()
+        self.workstation = workstation
+        return workstation
 
     def nodes(self, size: int) -> list[Machine]:
         """The machines node1 to node`size`. Missing ones are added."""
@@ -143,10 +154,12 @@ class Lab:
         if not key.exists():
             run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
         script = """set -e; umask 077; mkdir -p .ssh; cd .ssh; cat >id_ed25519; ssh-keygen -y -f id_ed25519 >authorized_keys
-            printf 'StrictHostKeyChecking accept-new\nLogLevel ERROR\n' >config"""
-        for machine in machines or self.machines:
+            printf 'StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n' >config"""
+        for machine in machines or [machine for machine in self.machines if machine is not self.workstation]:
             for user in users:
                 machine.run(script, user=user, stdin=key.read_text(), log=False)
+            if isinstance(machine, Workstation):
+                continue
             machine.write("/etc/ssh/lab_host_key", key.read_text(), mode=0o600)
             machine.write("/etc/ssh/sshd_config.d/lab.conf", "HostKey /etc/ssh/lab_host_key\n")
             machine.run("systemctl add-wants multi-user.target ssh.service && systemctl restart ssh", log=False)
@@ -155,7 +168,7 @@ class Lab:
 
     def configure(self, machine: Machine, join: Machine | None = None, settings: dict[str, str] | None = None) -> None:
         """Runs `config init` to bootstrap, or to join the cluster of `join`, and leaves files of the operator beside the product's."""
-        settings = _slower_timing() | (settings or {})
+        settings = _slower_timing() | ({"api.bind_address": "0.0.0.0"} if self.workstation else {}) | (settings or {})
         self.cluster_name = settings.get("cluster.name", self.cluster_name)
         self.is_synchronous &= settings.get("synchronous.mode") != "off"
         options = f"--join {join.address} --token-file -" if join else "--bootstrap"
@@ -176,6 +189,8 @@ class Lab:
             node.run("systemctl enable --now pgbastion")
         self.wait_healthy(nodes)
         self.expect_no_failover(nodes)
+        if self.workstation:
+            self.workstation.add_context(nodes)
         return nodes
 
     def expect_no_failover(self, nodes: list[Machine]) -> None:

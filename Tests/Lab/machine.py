@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import threading
 import uuid
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ from .commands import Output, expect, run, run_on_terminal, wait
 from .image import ENVIRONMENT, mount_overlay
 from .wire import get
 
+REBOOT_STATUS = 133
 VOLUMES = {"machine": "/", "state": "/var/lib/pgbastion", "data": "/var/lib/postgresql"}
 # How the command lines of the unit's processes begin. The postmaster's children rename themselves.
 COMMAND_LINES = {
@@ -36,6 +38,9 @@ class Snapshot:
 
 class Machine:
     disk_size = "8g"
+    # Who types the commands, and where that user's runs are kept.
+    user = "root"
+    runs = "/var/lib/pgbastion/runs"
 
     def __init__(self, lab, name: str, number: int):
         self.lab, self.name, self.number = lab, name, number
@@ -101,10 +106,16 @@ class Machine:
                 start_new_session=True,
                 env=ENVIRONMENT | {"SYSTEMD_NSPAWN_TMPFS_TMP": "0"},
             )
+        threading.Thread(target=self._boot_again, args=[self.power], daemon=True).start()
         wait(f"{self.name} boots", 60, lambda: not self.is_on or os.path.exists(self.path("/run/systemd/private")), interval=0.05)
         expect(self.is_on, f"{self.name} does not boot: {console.read_text()}")
         target = "multi-user.target" if wait_for_units else "basic.target"
         wait(f"{self.name} reaches {target}", 30, lambda: self.run(f"systemctl start {target}", timeout=150, log=False).status == 0)
+
+    def _boot_again(self, power: subprocess.Popen) -> None:
+        """After `systemctl reboot`, systemd-nspawn leaves the next boot to its caller."""
+        if power.wait() == REBOOT_STATUS and self.power is power:
+            self.power_on()
 
     def power_off(self) -> None:
         """Cuts the power. The cable goes first, so that peers notice silence, not closed connections."""
@@ -233,9 +244,9 @@ class Machine:
 
     # Commands
 
-    def run(self, script: str, timeout: float = 180, check: bool = True, user: str = "root", stdin: str = "", log: bool = True) -> Output:
+    def run(self, script: str, timeout: float = 180, check: bool = True, user: str = "", stdin: str = "", log: bool = True) -> Output:
         """Runs a bash script without a terminal, as cron does."""
-        output = run(*self._shell(script, user), timeout=timeout, check=False, stdin=stdin, environment=ENVIRONMENT)
+        output = run(*self._shell(script, user or self.user), timeout=timeout, check=False, stdin=stdin, environment=ENVIRONMENT)
         return self._result(script, output, check, log)
 
     def type(self, script: str, timeout: float = 300, check: bool = True, answers: dict[str, str] | None = None) -> Output:
@@ -247,7 +258,7 @@ class Machine:
         named = [word for word in script.split() if any(word == machine.name for machine in self.lab.machines)]
         answers.setdefault(r"name of the node.*: $", named[0] if named and "node reset" not in script else self.name)
         answers.setdefault(r"Type (\S+) to .*: $", r"\1")
-        output = run_on_terminal(*self._shell(script, "root"), answers=answers, timeout=timeout, environment=ENVIRONMENT)
+        output = run_on_terminal(*self._shell(script, self.user), answers=answers, timeout=timeout, environment=ENVIRONMENT)
         return self._result(script, output, check, log=True)
 
     def _shell(self, script: str, user: str) -> list[str]:

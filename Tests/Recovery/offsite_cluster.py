@@ -34,6 +34,8 @@ def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
     base_backup(first)
     lab.wait_healthy(nodes)
     nodes[-1].run("pgbastion backup")
+    if lab.workstation:
+        lab.workstation.add_context(nodes)
     return nodes
 
 
@@ -56,8 +58,8 @@ def archive_wal(primary):
 
 
 def destroy(lab):
-    """Destroys every machine, the primary last, so that no replica is promoted meanwhile."""
+    """Destroys every machine but the workstation, the primary last, so that no replica is promoted meanwhile."""
     primary = lab.primary()
     archive_wal(primary)
-    for machine in sorted(lab.machines, key=lambda machine: machine is primary):
+    for machine in sorted(set(lab.machines) - {lab.workstation}, key=lambda machine: machine is primary):
         machine.destroy()

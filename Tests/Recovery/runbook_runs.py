@@ -2,29 +2,34 @@
 
 import json
 import re
+import shlex
 
 from Lab import expect
 
-RUNS = "/var/lib/pgbastion/runs"
 RESULT_MARK = "runbook result:"
 
 # Kills the runner once in every step, right after the step was journaled, and resumes it.
 KILL_LOOP = r"""
-runs=/var/lib/pgbastion/runs
+runs=${runs:-/var/lib/pgbastion/runs}
+before=$(ls $runs 2>/dev/null)
 started() {
     jq -r 'select(.kind == "step_started") | input_filename + .key' $runs/*-$name-*/journal.jsonl 2>/dev/null | sort -u | wc -l
+}
+has_grown() {
+    for journal in $runs/*-$name-*/journal.jsonl; do [ -e $journal ] && ! [ $journal -ot .polled ] && echo >.polled && return; done
+    return 1
 }
 command="run $arguments"
 for _ in $(seq 200); do
     seen=$(started)
-    $program runbook $command $options &
-    while kill -0 $! 2>/dev/null && [ "$(started)" = "$seen" ]; do sleep 0.02; done
+    eval "exec pgbastion runbook $command $options" &
+    while kill -0 $! 2>/dev/null && { ! has_grown || [ "$(started)" = "$seen" ]; }; do sleep 0.02; done
     sleep 0.0$((RANDOM % 10))
     kill -KILL $! 2>/dev/null
     wait $!
     status=$?
     [ $status = 137 ] || exit $status
-    command="resume $(cd $runs && ls -d *-$name-* | tail -n 1)"
+    command="resume $(ls $runs | grep -vxF "$before")"
     echo "killed; continuing with: $command"
     ! tail -n 1 $runs/${command#resume }/journal.jsonl | grep -q '"kind":"ended"' || exit 0
 done
@@ -34,8 +39,8 @@ exit 1
 
 def last_run(machine, name):
     """The id and the journal of the newest run of a runbook."""
-    run = sorted(path.name for path in machine.path(RUNS).glob(f"*-{name}-*"))[-1]
-    return run, [json.loads(line) for line in machine.read(f"{RUNS}/{run}/journal.jsonl").splitlines()]
+    run = sorted(path.name for path in machine.path(machine.runs).glob(f"*-{name}-*"))[-1]
+    return run, [json.loads(line) for line in machine.read(f"{machine.runs}/{run}/journal.jsonl").splitlines()]
 
 
 def report(machine, name, expected="succeeded", result=None):
@@ -51,17 +56,36 @@ def report(machine, name, expected="succeeded", result=None):
     return manual
 
 
-def run_unattended(machine, arguments, confirm=None, kills=False, program="pgbastion"):
-    """One command, at most one confirmation, no manual step. With `kills`, the runner is killed in every step."""
-    name, options = arguments.split()[0], f"--ssh --confirm {confirm}" if confirm else "--ssh --yes"
+def run_unattended(machine, arguments, confirm=None, kills=False):
+    """One command and no manual step, as its plan has said. `confirm` lists the words to type. `kills` kills the runner in every step."""
+    name, options = arguments.split()[0], "--ssh --yes" + "".join(f" --confirm {word}" for word in (confirm or "").split())
+    plan = json.loads(machine.run(f"pgbastion runbook plan {arguments} --ssh -o json 2>/dev/null", check=False, log=False, timeout=600))
     if kills:
-        variables = f"name={name} arguments='{arguments}' options='{options}' program={program}"
-        output = machine.run(variables + KILL_LOOP, timeout=1200)
-        expect(output.count("killed; continuing") >= 3, "the runner was not killed")
+        values = {"name": name, "arguments": arguments, "options": options, "runs": machine.runs}
+        output = machine.run(" ".join(f"{key}={shlex.quote(value)}" for key, value in values.items()) + KILL_LOOP, timeout=1200)
+        steps = {line["key"] for line in last_run(machine, name)[1] if line["kind"] == "step_started"}
+        expect(output.count("killed; continuing") >= min(3, len(steps) // 3), "the runner was not killed")
     else:
-        output = machine.run(f"{program} runbook run {arguments} {options}", timeout=600)
+        output = machine.run(f"pgbastion runbook run {arguments} {options}", timeout=900)
     expect(report(machine, name) == 0, f"{name} had a manual step")
+    expect_agreement(plan.get("data") or plan, last_run(machine, name)[1])
     return output
+
+
+def expect_agreement(plan, journal):
+    """The plan was feasible, and had every operation of the run. The Raft leader may move by itself, and a plan cannot know it."""
+    checks = plan["preconditions"] + plan["postconditions"]
+    blocking = [check for check in checks if check["status"] != "pass" and check["level"] == "block"]
+    failures = [warning for warning in plan["warnings"] if "would fail" in warning]
+    expect(not blocking and not failures, f"the run has succeeded, but its plan was not feasible: {blocking} {failures}")
+    planned = {
+        (step["id"], step["item"], call["operation"])
+        for step in plan["steps"] + plan["always"]
+        for call in [step, *step.get("remote", [])]
+    }
+    done = {(line["id"], line["item"], line["operation"]) for line in journal if line["kind"] == "step_started" and line["operation"]}
+    unplanned = {call for call in done - planned if call[2] != "raft.transfer"}
+    expect(not unplanned, f"the plan lacked {unplanned}")
 
 
 def run_attended(machine, arguments):

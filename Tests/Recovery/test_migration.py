@@ -8,7 +8,7 @@ import pytest
 from Lab import expect, pages, wait
 from Lab.marks import short
 from patroni_cluster import ACCESS_RULES, DATA, REPLICATION_PASSWORD, PatroniCluster, patroni_version
-from runbook_runs import KILL_LOOP, last_run, report
+from runbook_runs import KILL_LOOP, last_run, report, run_until_held
 
 pytestmark = [pytest.mark.migration, pytest.mark.alone]
 PAGE = "docs/migrating-from-patroni.md"
@@ -104,7 +104,7 @@ def test_killed_in_every_step(lab):
     change = json.dumps({"postgresql": {"pg_hba": ACCESS_RULES}})
     cluster.leader.run(f"curl -sf -u admin:rest-secret -X PATCH -d '{change}' http://localhost:8008/config >/dev/null")
     wait("the peer rule is gone", 60, lambda: not any("peer" in node.read(f"{DATA}/pg_hba.conf") for node in cluster.nodes))
-    variables = f"name={RUNBOOK} arguments={RUNBOOK} options='--ssh --yes' program=pgbastion"
+    variables = f"name={RUNBOOK} arguments={RUNBOOK} options='--ssh --yes'"
     output = cluster.leader.run(variables + KILL_LOOP, timeout=1200, check=False)
     expect(output.count("killed; continuing") >= 8, f"the runner was not killed:\n{output}")
     # Killed in the step verify, it may not have waited there yet.
@@ -112,6 +112,15 @@ def test_killed_in_every_step(lab):
     expect(held.status == 7 and "--ack verify" in held, f"the run does not wait at the step verify:\n{held}")
     follow(lab, "Finish")
     cluster.verify_migrated("migration, killed in every step")
+
+
+@pytest.mark.runbooks
+def test_from_the_workstation(lab, desk):
+    cluster = start(lab)
+    run = run_until_held(desk, f"{RUNBOOK} --on {cluster.leader.name} --ssh --yes")
+    desk.run(f"pgbastion runbook resume {run} --ssh --ack verify")
+    expect(report(desk, RUNBOOK) == 1, "more than the verification was left to the operator")
+    cluster.verify_migrated("migration from the workstation")
 
 
 def test_rollback_from_every_step(lab):

@@ -132,8 +132,9 @@ def point_in_time_recovery(lab, part):
     return nodes
 
 
-def test_point_in_time_recovery_by_hand(lab):
-    point_in_time_recovery(lab, slice(1, None))
+@pytest.mark.parametrize("part", [slice(1), slice(1, None)], ids=["runbook", "by_hand"])
+def test_point_in_time_recovery(lab, part):
+    point_in_time_recovery(lab, part)
 
 
 def test_older_metadata_and_corrupted_primary(lab):

@@ -1,5 +1,6 @@
-"""Every shipped runbook on separate machines with sshd, with its effect checked from outside. test_upgrades.py has those for upgrades."""
+"""Every shipped runbook from the operator's workstation, with its effect checked from outside. test_upgrades.py has those for upgrades."""
 
+import functools
 import time
 
 import pytest
@@ -7,16 +8,23 @@ from Lab import expect, wait
 from Lab.marks import short
 from offsite_cluster import CONFIGURATION, PGBACKREST, archive_wal, archiving_cluster, destroy
 from runbook_runs import last_run, report, run_attended, run_unattended, run_until_held
-from test_procedures import lose_majority, lose_state, point_in_time_recovery
+from test_procedures import lose_majority, lose_state
 
 pytestmark = [pytest.mark.recovery, pytest.mark.runbooks]
 HBA = "/var/lib/postgresql/15/main/pg_hba.conf"
 SECRETS = "/var/lib/pgbastion/postgresql/secrets.json"
 
 
-def test_membership(lab):
+@pytest.fixture(params=[False, True], ids=["undisturbed", "killed"])
+def run(request, desk):
+    """Runs a runbook from the workstation, once undisturbed and once with the runner killed in every step."""
+    return functools.partial(run_unattended, desk, kills=request.param)
+
+
+def test_membership(lab, desk, run):
     node1 = lab.machine("node1")
-    run_unattended(node1, "bootstrap-first-node -p node=node1 -p address=10.0.1.1")
+    lab.configure(node1, settings={"backup.copy_to": "/store/state"})
+    run("bootstrap-first-node --on node1 -p node=node1 -p address=10.0.1.1")
     lab.write(10)
     nodes = [node1]
     for name in ("node2", "node3", "node4"):
@@ -24,59 +32,84 @@ def test_membership(lab):
         lab.configure(node, join=node1)
         node.run("systemctl enable --now pgbastion")
         wait(f"{name} has joined", 120, lambda: not lab.defect(nodes))
-    run_unattended(node1, "add-node -p node=node4 -p address=10.0.1.4")
-    lab.enable_ssh()
-    run_attended(node1, "remove-node -p node=node4 -p wipe=true --ssh")
+    desk.add_context(nodes[:3])
+    run("add-node -p node=node4 -p address=10.0.1.4")
+    run("remove-node -p node=node4 -p wipe=true", confirm="main node4")
     node4 = nodes.pop()
     expect(node4.run("pgrep postgres || systemctl is-enabled pgbastion", check=False).status != 0, "node4 still runs, or will at boot")
     expect(not any(node4.path("/var/lib/pgbastion/raft").glob("*.wal")), "node4 still has its Raft log")
     lab.wait_healthy(nodes)
+    desk.run("pgbastion secrets rotate --yes")
+    for node in nodes:
+        node.write("/etc/pgbastion/for-root", "key", mode=0o600)
     nodes[2].destroy()
     nodes[2] = lab.machine("node3")
-    lab.enable_ssh(nodes[2])
-    node1.run("pgbastion wait 'nodes[name=node3].healthy=false'")
-    run_unattended(node1, "rejoin-node -p node=node3 -p address=10.0.1.3", confirm="node3")
+    desk.run("pgbastion wait 'nodes[name=node3].healthy=false'")
+    run("rejoin-node -p node=node3 -p address=10.0.1.3", confirm="node3")
     lab.wait_healthy(nodes)
+    expect("synchronous replication: off" not in node1.journal("--unit=pgbastion").partition("replication: quorum")[2], "it was turned off")
+    settings = nodes[2].read(CONFIGURATION)
+    expect("0.0.0.0" in settings and "/store/state" in settings, f"the replacement lacks its peers' settings:\n{settings}")
+    expect(nodes[2].run("stat -c '%U %a' /etc/pgbastion/for-root") == "root 600\n", "a private file was not copied as such")
+    # The removed machine has the secrets from before both rotations.
+    desk.run("pgbastion secrets rotate --api-token --yes && pgbastion pause && pgbastion resume")
+    run("rejoin-node -p node=node4 -p address=10.0.1.4", confirm="node4")
+    lab.wait_healthy([*nodes, node4])
 
 
-def test_maintenance(lab):
-    nodes = node1, node2, node3 = lab.cluster(3)
+def test_maintenance(lab, desk, run):
+    nodes = node1, node2, _ = lab.cluster(3, settings={"backup.copy_to": "/store/state"})
     lab.start_writes()
-    run_unattended(node1, "backup-now")
-    node1.run("pgbastion backup verify latest")
-    run_unattended(node1, "backup-drill")
-    run_unattended(node3, "switchover -p target=node2")
+    run("backup-now")
+    node1.run("pgbastion backup verify latest --dir /store/state")
+    run("backup-drill")
+    run("switchover -p target=node2")
     expect(lab.primary() is node2, "node2 is not the primary")
     lab.wait_healthy(nodes)
-    run_unattended(node1, "change-setting -p setting=max_connections=150")
+    run("change-setting -p setting=max_connections=150")
     expect(all(node.sql("SHOW max_connections") == "150" for node in nodes), "a server has the old setting")
     lab.wait_healthy(nodes)
     replica = next(node for node in nodes if node is not lab.primary())
     marker = "/var/lib/postgresql/15/main/only-here"
     replica.write(marker, "", owner="postgres")
-    run_attended(node1, f"reinit-replica -p node={replica.name} -p method=basebackup")
+    run(f"reinit-replica -p node={replica.name} -p method=basebackup", confirm=f"main {replica.name}")
     expect(not replica.path(marker).exists(), "the data directory was not replaced")
     lab.wait_healthy(nodes)
-    run_unattended(node1, f"reporting-replica -p node={replica.name}")
-    expect(node1.run(f"pgbastion runbook plan switchover -p target={replica.name}", check=False).status != 0, "the plan is feasible")
-    expect(node1.run(f"pgbastion switchover {replica.name} --dry-run", check=False).status != 0, "the leader agrees to a switchover")
+    run(f"reporting-replica -p node={replica.name}")
+    expect(desk.run(f"pgbastion runbook plan switchover -p target={replica.name}", check=False).status != 0, "the plan is feasible")
+    expect(desk.run(f"pgbastion switchover {replica.name} --dry-run", check=False).status != 0, "the leader agrees to a switchover")
     for name in ("health", "lag", "logical-slots", "no-leader", "vip"):
         before = (lab.primary(), node1.status()["raft"]["term"])
-        run_unattended(node2, f"diagnose-{name}" + ("" if name in ("no-leader", "vip") else f" -p node={replica.name}"))
+        run(f"diagnose-{name}" + ("" if name in ("no-leader", "vip") else f" -p node={replica.name}"))
         expect(before == (lab.primary(), node1.status()["raft"]["term"]), f"diagnose-{name} changed the cluster")
 
 
-def test_incidents(lab):
-    nodes = node1, node2, node3 = lab.cluster(3)
+def test_incidents(lab, desk, run):
+    nodes = _, node2, node3 = lab.cluster(3)
     lab.write(10)
-    run_attended(node3, "primary-data-corruption -p target=node2")
+    run("primary-data-corruption -p target=node2", confirm="main node1")
     expect(lab.primary() is node2, "node2 is not the primary")
     lab.wait_healthy(nodes)
-    node1.run("pgbastion pause --yes")
+    desk.run("pgbastion pause --yes")
     node2.power_off()
-    node1.run("pgbastion wait 'nodes[name=node2].reachable=false' && pgbastion wait leader")
-    run_attended(node1, "failover -p target=node3")
+    desk.run("pgbastion wait 'nodes[name=node2].reachable=false' && pgbastion wait leader")
+    run("failover -p target=node3", confirm="main node3")
     expect(lab.primary() is node3, "node3 is not the primary")
+
+
+def test_patch_and_reboot(lab, desk, run):
+    nodes = lab.cluster(3)
+    lab.start_writes()
+    failed = desk.run("pgbastion runbook run patch-and-reboot -p 'command=echo no updates >&2; false' --ssh --yes", check=False)
+    expect(failed.status == 1 and "no updates" in failed, "the run went on after the command had failed")
+    boots = [node.run("cat /proc/sys/kernel/random/boot_id") for node in nodes]
+    run("patch-and-reboot -p 'command=cat /proc/sys/kernel/random/boot_id >>/root/patched'")
+    lab.wait_healthy(nodes)
+    for node, boot in zip(nodes, boots, strict=True):
+        expect(node.read("/root/patched") == boot, f"the command did not run on {node.name} exactly once, before its reboot")
+        expect(node.run("cat /proc/sys/kernel/random/boot_id") != boot, f"{node.name} was not rebooted")
+    kinds = desk.run("pgbastion history -o json | jq -r '.data.changes[].kind'").split()
+    expect([kind for kind in kinds if kind != "bootstrap"] == ["switchover"], f"the primary has changed by {kinds}")
 
 
 def test_second_primary_is_stopped_by_its_guard(lab):
@@ -93,7 +126,7 @@ def test_second_primary_is_stopped_by_its_guard(lab):
     expect(lab.primary() is node1, "node1 is not the primary")
 
 
-def test_split_brain(lab):
+def test_split_brain(lab, desk):
     """While pgbastion is down everywhere, operators start two writable servers by hand. Then they restore the cluster state."""
     node3 = lab.machine("node3", watched=False)
     nodes = node1, node2, _ = lab.cluster(3)
@@ -116,8 +149,8 @@ def test_split_brain(lab):
     node1.run("pgbastion wait split_brain=true")
     hint = "pgbastion runbook run resolve-split-brain -p keep=node3"
     wait("status names the runbook", 60, lambda: hint in node1.run("pgbastion status", check=False))
-    run_attended(node1, "resolve-split-brain -p keep=node1")
-    outputs = {line["key"]: line.get("output") for line in last_run(node1, "resolve-split-brain")[1] if line["kind"] == "step_ended"}
+    run_attended(desk, "resolve-split-brain -p keep=node1 --ssh --on node1")
+    outputs = {line["key"]: line.get("output") for line in last_run(desk, "resolve-split-brain")[1] if line["kind"] == "step_ended"}
     expect(any("guard_confirmation" in str(output) for output in outputs.values()), f"the fence was not proven: {outputs}")
     lab.wait_healthy(nodes)
     expect(lab.primary() is node1 and node3.sql("SELECT to_regclass('diverged')") == "", "node3 is not a replica of node1")
@@ -128,14 +161,14 @@ def test_split_brain(lab):
 def test_run_moves_between_nodes(lab):
     nodes = node1, node2, node3 = lab.cluster(3)
     lab.write(10)
-    run = run_until_held(node3, "maintenance-window")
-    expect(f"run {run} is waiting at work: " in node1.run("pgbastion status"), "status does not show the waiting run")
-    node2.run(f"pgbastion runbook resume {run}", check=False)
-    node1.run(f"pgbastion runbook resume {run} --ack work")
+    run_id = run_until_held(node3, "maintenance-window")
+    expect(f"run {run_id} is waiting at work: " in node1.run("pgbastion status"), "status does not show the waiting run")
+    node2.run(f"pgbastion runbook resume {run_id}", check=False)
+    node1.run(f"pgbastion runbook resume {run_id} --ack work")
     expect(report(node1, "maintenance-window") == 1, "the work was not a manual step")
     hosts = [line["host"] for line in last_run(node1, "maintenance-window")[1] if "host" in line]
     expect(hosts == ["node3", "node2", "node1"], f"the journal has lost a part of the run: {hosts}")
-    stale = node3.run(f"pgbastion runbook resume {run} --ack work", check=False)
+    stale = node3.run(f"pgbastion runbook resume {run_id} --ack work", check=False)
     expect(stale.status == 3 and "ended on another machine" in stale, "an outdated journal was resumed")
     lab.wait_healthy(nodes)
 
@@ -147,56 +180,88 @@ def test_crashed_run_is_taken_over(lab):
     node3.run("pgbastion runbook run switchover -p target=node2 --yes >run.log 2>&1 </dev/null &")
     wait("the switchover has begun", 60, lambda: lab.primary() is node2, interval=0.02)
     node3.power_off()
-    run, _ = last_run(node3, "switchover")
-    expect(node1.run(f"pgbastion runbook resume {run}", check=False).status == 8, "a run with a live lock was taken over")
+    run_id, _ = last_run(node3, "switchover")
+    expect(node1.run(f"pgbastion runbook resume {run_id}", check=False).status == 8, "a run with a live lock was taken over")
     node3.power_on()
-    wait("status shows the abandoned run", 60, lambda: f"`pgbastion runbook resume {run}`" in node1.run("pgbastion status"), interval=2)
-    node1.run(f"pgbastion runbook resume {run}")
+    wait("status shows the abandoned run", 60, lambda: f"`pgbastion runbook resume {run_id}`" in node1.run("pgbastion status"), interval=2)
+    node1.run(f"pgbastion runbook resume {run_id}")
     lab.wait_healthy(nodes)
     expect(lab.primary() is node2 and node2.status()["primary"]["timeline"] == timeline + 1, "it switched over twice")
 
 
-def test_without_ssh_access(lab):
-    """A machine with an unknown host key gets nothing, and the step is left to the operator."""
-    nodes = node1, _, node3 = lab.cluster(3)
-    lab.enable_ssh(node1, node3)
-    node1.write("/root/.ssh/config", "StrictHostKeyChecking yes\n", mode=0o600)
+def test_needs_are_checked_before_the_first_change(lab, desk):
+    nodes = node1, node2, node3 = lab.cluster(3)
     node3.run("systemctl stop pgbastion")
-    node1.run("pgbastion wait 'nodes[name=node3].healthy=false'")
-    run = run_until_held(node1, "rejoin-node -p node=node3 -p address=10.0.1.3 --ssh --confirm node3")
+    desk.run("pgbastion wait 'nodes[name=node3].healthy=false'")
+    rejoin = "rejoin-node -p node=node3 -p address=10.0.1.3 --ssh"
+
+    def expect_refusal(options, reason):
+        for command in ("plan", "run --confirm node3"):
+            refused = desk.run(f"pgbastion runbook {command} {rejoin} {options}", check=False)
+            expect(refused.status == 3 and reason in refused, f"{command} was not refused with {reason!r}")
+        expect(len(node1.status()["nodes"]) == 3, "the member was removed")
+
+    expect_refusal("--ssh-host node3=node2", "this machine is node node2, not node3")
+    impostor = lab.machine("other", watched=False)
+    impostor.write(CONFIGURATION, node3.read(CONFIGURATION))
+    expect_refusal("--ssh-host node3=other", "it does not have the address 10.0.1.3")
+    node3.run("mv /etc/sudoers.d/dba /root")
+    expect_refusal("", "no root access to node3")
+    desk.run("umask 077; pgbastion token create night --role read --yes -o json | jq -r .data.value >read-token")
+    weak = desk.run("pgbastion runbook plan switchover -p target=node2 --token-file read-token", check=False)
+    expect(weak.status == 3 and "the role operate" in weak, "the plan did not check the API token")
+    # With the override, the step is left to the operator.
+    held = run_until_held(desk, f"{rejoin} --override machine-node3 --confirm node3 --confirm main")
     expect(node3.run("systemctl is-active pgbastion", check=False).status != 0, "node3 was started")
-    node1.write("/root/.ssh/config", "StrictHostKeyChecking accept-new\n", mode=0o600)
-    lab.enable_ssh(nodes[1])
-    wrong = node1.run(f"pgbastion runbook resume {run} --ssh --ssh-host node3=node2", check=False)
-    expect("this machine is node node2, not node3" in wrong and nodes[1].status(), "the step ran on the wrong machine")
-    node1.run(f"pgbastion runbook resume {run} --retry-step --ssh --ssh-host 'root@{{node}}'")
+    expect(node1.sql("SHOW synchronous_standby_names") and node2.status()["synchronous"]["mode"] == "quorum", "commits are asynchronous")
+    node3.run("mv /root/dba /etc/sudoers.d")
+    desk.run(f"pgbastion runbook resume {held} --ssh --ssh-host 'dba@{{node}}'")
     lab.wait_healthy(nodes)
 
 
-def recover_lost_quorum(lab, kills):
+def test_lost_connection(lab, desk):
+    """The machine goes on, and cannot be asked for a while. Its command runs once."""
+    nodes = lab.cluster(3)
+    command = "[ -e /store/cut ] || { touch /store/cut; systemctl stop ssh; pkill -u dba sshd; }; echo done >>/root/patched"
+    held = desk.run(f"pgbastion runbook run patch-and-reboot -p 'command={command}' --ssh --yes", check=False, timeout=300)
+    expect(held.status == 6 and "unknown" in held, "the run is not held with an unknown outcome")
+    (cut,) = [node for node in nodes if node.path("/root/patched").exists()]
+    cut.run("systemctl start ssh")
+    desk.run(f"pgbastion runbook resume {last_run(desk, 'patch-and-reboot')[0]} --ssh", timeout=600)
+    expect(all(node.read("/root/patched") == "done\n" for node in nodes), "the command did not run exactly once on each machine")
+    lab.wait_healthy(nodes)
+
+
+def test_recover_lost_quorum(lab, run):
     node2, node3 = lose_majority(lab)
-    run_unattended(node3, "recover-lost-quorum -p nodes=node2,node3", confirm="node3", kills=kills)
+    run("recover-lost-quorum --on node3 -p nodes=node2,node3", confirm="node3")
     expect(lab.primary() is node2, "the survivor with the newest data is not the primary")
     for name in ("node1", "node4", "node5"):
         node2.type(f"pgbastion peer remove {name}")
     lab.wait_healthy([node2, node3])
 
 
-def restore_complete_loss(lab, kills):
+def test_restore_complete_loss(lab, desk, run):
     nodes = lose_state(lab)
-    lab.enable_ssh()
-    run_unattended(nodes[0], "restore-complete-loss -p backup=/store/state -p nodes=node1,node2,node3", confirm="node1", kills=kills)
+    run("restore-complete-loss --on node1 -p backup=/store/state -p nodes=node1,node2,node3", confirm="node1")
     lab.wait_healthy(nodes)
+    desk.run("pgbastion pause && pgbastion resume")
 
 
-@pytest.mark.parametrize("kills", [False, True], ids=["undisturbed", "killed"])
-@pytest.mark.parametrize("procedure", [recover_lost_quorum, restore_complete_loss])
-def test_unattended(lab, procedure, kills):
-    procedure(lab, kills)
+def test_new_machines_from_the_workstation(lab, desk, run):
+    archiving_cluster(lab, 3)
+    desk.run("pgbastion secrets rotate --api-token --yes")
+    lab.write(10)
+    destroy(lab)
+    nodes = lab.nodes(3)
+    run("restore-complete-loss --on node1 -p backup=/store/state -p nodes=node1,node2,node3 -p restore_data=true", confirm="node1")
+    lab.wait_healthy(nodes)
+    desk.run("pgbastion pause && pgbastion resume")
 
 
 @short
 def test_three_bare_machines(lab):
+    """From one of the new machines."""
     archiving_cluster(lab, 3)
     lab.write(10)
     destroy(lab)
@@ -208,54 +273,57 @@ def test_three_bare_machines(lab):
     expect(all("full backup" in node.run("pgbackrest --stanza=main info", user="postgres") for node in nodes), "a node has no repository")
 
 
-def test_restore_point_in_time(lab):
+def test_restore_point_in_time(lab, run):
     nodes = lab.cluster(3)
-    lab.enable_ssh()
     nodes[0].run("pgbastion backup")
     moment = time.strftime("%FT%TZ", time.gmtime())
     nodes[0].type("pgbastion token create mistake --role read")
     lab.write(10)
     for node in reversed(nodes):
         node.run("systemctl stop pgbastion")
-    run_attended(nodes[0], f"restore-point-in-time -p at={moment} -p nodes=node1,node2,node3 --ssh")
+    run(f"restore-point-in-time --on node1 -p at={moment} -p nodes=node1,node2,node3", confirm=f"main {moment} node1")
     lab.wait_healthy(nodes)
     expect("mistake" not in nodes[1].run("pgbastion token list"), "the change after the backup is still there")
 
 
-def test_pitr(lab):
-    nodes = point_in_time_recovery(lab, slice(1))
-    expect(report(nodes[0], "pitr") == 0, "pitr had a manual step")
+def test_pitr(lab, run):
+    nodes = archiving_cluster(lab, 3)
+    lab.write(10)
+    nodes[0].sql("SELECT pg_create_restore_point('before_migration')")
+    mistake = lab.write(10)
+    output = run("pitr -p target=name=before_migration -p nodes=node1,node2,node3", confirm="node1")
+    lab.reported_lost(mistake, output, "before_migration|restore.bootstrap")
+    lab.wait_healthy(nodes)
+    expect(not any(lab.rows(node) & mistake for node in nodes), "rows after the target are back")
 
 
-def test_restore_from_backup(lab):
+def test_restore_from_backup(lab, desk):
     (old,) = archiving_cluster(lab, 1)
     lab.write(10)
     archive_wal(old)
     old.destroy()
     node = lab.machine("node1")
     node.write("/etc/pgbackrest.conf", PGBACKREST)
-    run = run_until_held(node, "restore-from-backup -p node=node1 -p address=10.0.1.1 --ssh")
+    run_id = run_until_held(desk, "restore-from-backup -p node=node1 -p address=10.0.1.1 --ssh --on node1")
     node.type("pgbastion pgconfig set archive_mode=off --override pgconfig.allowed")
-    node.run(f"pgbastion runbook resume {run} --ack archive")
-    expect(report(node, "restore-from-backup") == 1, "more than the choice of an archive was manual")
+    desk.run(f"pgbastion runbook resume {run_id} --ssh --ack archive")
+    expect(report(desk, "restore-from-backup") == 1, "more than the choice of an archive was manual")
     lab.wait_healthy([node])
 
 
-def test_blue_green_cutover(lab):
+def test_blue_green_cutover(lab, desk):
     (blue,) = lab.cluster(1)
     lab.write(10)
     blue.run(f"echo 'host replication replicator 10.0.1.0/24 scram-sha-256' >>{HBA}")
     blue.sql("SELECT pg_reload_conf()")
     green = lab.machine("node2")
     upstream = {"standby_cluster.host": blue.address, "standby_cluster.port": "5434"}
-    lab.configure(green, settings={"cluster.name": "green", "api.bind_address": "0.0.0.0"} | upstream)
+    lab.configure(green, settings={"cluster.name": "green"} | upstream)
     green.run(f"install -d -o postgres -g postgres -m 0700 $(dirname {SECRETS})")
     green.write(SECRETS, blue.read(SECRETS), mode=0o600, owner="postgres")
     green.run("systemctl enable --now pgbastion && pgbastion wait 'nodes[name=node2].healthy=true' --timeout 2m")
-    blue.write("/root/green-token", green.read("/etc/pgbastion/api-token"), mode=0o600)
-    blue.type(f"pgbastion context add green --addr https://{green.address}:8080 --token-file /root/green-token")
-    old = f"--config {CONFIGURATION}"
-    run = run_until_held(blue, f"blue-green-cutover -p new_context=green -p target=node2 {old} --confirm main --confirm green")
-    blue.run(f"pgbastion runbook resume {run} --ack redirect {old}")
-    expect(report(blue, "blue-green-cutover") == 1, "more than moving the clients was manual")
+    desk.add_context([green], name="green")
+    run_id = run_until_held(desk, "blue-green-cutover -p new_context=green -p target=node2 --confirm main --confirm green")
+    desk.run(f"pgbastion runbook resume {run_id} --ack redirect")
+    expect(report(desk, "blue-green-cutover") == 1, "more than moving the clients was manual")
     expect(lab.primary() is green, "the new cluster is not writable")

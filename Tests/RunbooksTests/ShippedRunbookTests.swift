@@ -25,12 +25,19 @@ import Testing
         "resolve-split-brain", "reinit-replica", "diagnose-health", "diagnose-no-leader", "diagnose-vip", "diagnose-lag",
         "diagnose-logical-slots", "pre-upgrade", "rolling-upgrade", "rollback-node", "blue-green-cutover", "post-upgrade-verify",
         "container-upgrade", "restore-from-backup", "reporting-replica",
-        "major-upgrade", "pitr",
+        "major-upgrade", "pitr", "create-cluster", "patch-and-reboot",
     ]
 
     @Test func `every procedure of the specification ships, with a test file`() {
         #expect(library.keys.sorted() == Self.names.sorted())
         #expect(tests.map(\.runbook.value).sorted() == Self.names.sorted())
+    }
+
+    @Test func `the program contains every shipped runbook`() throws {
+        #expect(BuiltInRunbooks.files.keys.sorted() == Self.names.map { "\($0).yaml" }.sorted(), "add it to Sources/CEmbedded/runbooks.c")
+        for (name, text) in BuiltInRunbooks.files {
+            #expect(Array(text.utf8) == (try ShippedRunbooks.bytes("\(ShippedRunbooks.directory)/\(name)")), "\(name)")
+        }
     }
 
     @Test func `every shipped runbook and test file lints without a warning`() throws {

@@ -24,6 +24,18 @@ import Testing
         #expect(first.exitStatus == 0)
     }
 
+    @Test func `on empty machines, the plan of a restore has the steps for every named node`() async throws {
+        let (library, state) = (try ShippedRunbooks.library(), try BuiltinState.freshHost.document())
+        let runbook = try #require(library["restore-complete-loss"])
+        let params = try ParameterValues.resolve(
+            runbook.runbook, given: ["nodes": "node1,node2,node3", "restore_data": "true"], state: state)
+        var order = RunOrder(runID: "x", main: runbook, library: library, params: params, user: "ops", host: "here")
+        order.usesSSH = true
+        let plan = try await RunPlan.make(order, state: state)
+        #expect(plan.requests.filter { $0.invocation.operation == "machine.join" }.map(\.item) == ["node2", "node3"])
+        #expect(plan.document["postconditions"]?.elements?.allSatisfy { $0["status"] == "pass" } == true, "\(plan.text)")
+    }
+
     @Test func `a blocked precondition is 3 and is named`() async throws {
         let made = try await plan(["target": .string("node2")], try BuiltinState.paused.document()).plan
         #expect(made.exitStatus == 3)

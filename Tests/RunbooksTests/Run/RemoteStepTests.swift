@@ -73,6 +73,73 @@ import Testing
         #expect(remote(world) == ["machine.install", "machine.restart"])
     }
 
+    private static let stopping = """
+          - id: work
+            manual:
+              instructions: Stop it
+              remote: [ { run: machine.stop, with: { node: node2 } } ]
+            undo: { run: machine.start, with: { node: node2 } }
+        """
+
+    @Test(arguments: [RunOrder.Mode.rollback, .resume(RunOrder.ResumeChoice())])
+    func `a lost connection holds the run, and the step counts as a change until it is checked`(mode: RunOrder.Mode) async throws {
+        let (first, world) = (
+            try order(ssh: true, steps: Self.stopping), try world([SimulatedFault(step: "remote:work", kind: .error(.timeout))])
+        )
+        let held = try await TestRunner.run(first, in: world, resumes: false)
+        #expect(held.status == .held && held.exitStatus == 6 && held.failure?.isUnknown == true)
+        #expect(
+            held.remaining.map(\.what) == ["machine.stop"] && held.remaining.map(\.command) == ["pgbastion runbook rollback run-1 --ssh"])
+        var next = try RunContinuation(journal: journal(world)).order(mode: mode, library: first.library, user: "v", host: "other")
+        next.usesSSH = true
+        let ended = try await TestRunner.run(next, in: world, resumes: false)
+        #expect(ended.status == (mode == .rollback ? .rolledBack : .succeeded) && ended.remaining.isEmpty)
+        #expect(remote(world) == [mode == .rollback ? "machine.start" : "machine.stop"])
+    }
+
+    @Test func `what a later step has reverted does not remain, also after a resume`() async throws {
+        let steps = """
+              - { id: drain, run: node.drain, with: { node: node2 } }
+              - { id: undrain, run: node.undrain, with: { node: node2 }, undo: none }
+              - { id: again, run: node.drain, with: { node: node2 } }
+              - { id: work, manual: { instructions: Wait }, undo: none }
+            """
+        let (first, world) = (try order(ssh: false, steps: steps), try world())
+        #expect(try await TestRunner.run(first, in: world, resumes: false).remaining.map(\.step) == ["again"])
+        #expect(try await resume(journal(world), like: first, in: world).remaining.map(\.step) == ["again"])
+    }
+
+    @Test(arguments: [false, true]) func `an unmet need stops a plan and a run before the first step, unless it is overridden`(
+        overridden: Bool
+    )
+        async throws
+    {
+        var order = try order(ssh: true)
+        order.needs = [JudgedEntry(need: "machine-node2", problem: BastionError(.unavailable, "no root access"), isOverridden: overridden)]
+        var plan = try await RunPlan.make(try self.order(ssh: true), state: try BuiltinState.healthy.document())
+        plan.add(needs: order.needs)
+        let world = try world()
+        let result = try await TestRunner.run(order, in: world, resumes: false)
+        #expect(plan.exitStatus == (overridden ? 0 : 3) && result.exitStatus == plan.exitStatus)
+        #expect(remote(world).isEmpty != overridden)
+    }
+
+    @Test func `a plan says where each step runs, and what is weaker meanwhile`() async throws {
+        let steps = """
+              - { id: save, run: backup.create, undo: none }
+              - { id: pause, run: pause, with: { for: 1h } }
+            \(Self.stopping)
+            """
+        var order = try order(ssh: true, steps: steps)
+        order.site = .machine(node: "node3", address: nil, relaysRequests: false)
+        let text = try await RunPlan.make(order, state: try BuiltinState.healthy.document()).text
+        for line in [
+            "backup.create  (on node3)", "pause for=1h  (on the cluster)", "machine.stop node=node2  (on node2)",
+            "weaker failover: a lost primary is not replaced automatically, for up to 1h",
+            "weaker quorum: the loss of one more voter stops the cluster, until node2 runs again",
+        ] { #expect(text.contains(line), "\(text)") }
+    }
+
     @Test(arguments: 1...10)
     func `killed at any line, the run continues from the cluster's journal and repeats nothing`(line: Int) async throws {
         let (first, world) = (try order(ssh: true), try world())
