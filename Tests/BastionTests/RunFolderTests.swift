@@ -28,10 +28,9 @@ import Testing
         let connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker = { _ throws(BastionError) in
             throw BastionError(.unavailable, "no daemon runs in this test")
         }
-        let executor = LocalExecutor(
-            configurationPath: { _ in "" }, connect: { () throws(BastionError) in try connect(nil) }, note: { _ in })
+        let runner = RunbookRunner(configurationPath: "", environment: [:], console: console, library: [:], connect: connect)
         let world = LiveWorld(
-            LiveWorld.Means(connect: connect, local: executor, console: console),
+            LiveWorld.Means(access: try RunAccess(runner: runner, site: .here, isOffline: false), console: console),
             folder: try RunFolder(root: folder.path("runs"), run: "r1"),
             summary: RunSummary(id: "r1", runbook: "patch", sha256: "", status: "running", user: "root", startedAt: 0))
         var (done, passed) = (
@@ -42,6 +41,6 @@ import Testing
         done.outcome = "failed"
         passed.outcome = "skipped"
         for step in [done, passed] { await world.report(.ended(step)) }
-        #expect(lines.withLock { $0 } == ["look: look", "  failed", "undrain: skipped"])
+        #expect(lines.withLock { $0 } == ["look: run", "  failed", "undrain: skipped"])
     }
 }

@@ -97,6 +97,18 @@ def test_incidents(lab, desk, run):
     expect(lab.primary() is node3, "node3 is not the primary")
 
 
+def test_maintenance_window(lab, desk):
+    """A server that was stopped during the pause starts only after it."""
+    nodes = lab.cluster(3)
+    lab.write(10)
+    run_id = run_until_held(desk, "maintenance-window")
+    nodes[2].power_off()
+    nodes[2].power_on()
+    desk.run(f"pgbastion runbook resume {run_id} --ack work", timeout=600)
+    expect(report(desk, "maintenance-window") == 1, "the work was not a manual step")
+    lab.wait_healthy(nodes)
+
+
 def test_patch_and_reboot(lab, desk, run):
     nodes = lab.cluster(3)
     lab.start_writes()

@@ -86,6 +86,9 @@ enum Exceptions {
         Entry(
             rule: "unseeded randomness", path: "Sources/Operations/Values/RequestID+Random.swift",
             reason: "two clients that ask at the same time must not have the same id"),
+        Entry(
+            rule: "unseeded randomness", path: "Sources/Operations/Access/TokenReplacement.swift",
+            reason: "an API token must be one that nobody can guess"),
     ]
 
     /// Executables whose standard output is their interface.
