@@ -38,7 +38,7 @@ extension ScenarioTests {
                 "'\(sandbox.program)' config init --node node1 --address 127.0.0.1 --bootstrap --out '\(layout.configuration(first))'")
             try hold(refused.status == 3 && refused.errors.contains("--force"), "\(refused)")
 
-            let before = ClientProgram.run("doctor --pre", on: first, of: sandbox)
+            let before = ClientProgram.run("doctor --pre -o wide", on: first, of: sandbox)
             try hold(before.output.contains("ports.free") && !before.output.contains("error    ports.free"), "\(before)")
             try sandbox.startDaemon(first)
             try await sandbox.wait("a primary", seconds: 90) { try await sandbox.state(first).primary?.phase == "serving" }
