@@ -10,7 +10,7 @@ from Lab.marks import needs_postgres
 from Lab.wire import Session
 from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, base_backup
 from Postgres import servers
-from runbook_runs import report
+from runbook_runs import report, run_unattended
 
 pytestmark = [pytest.mark.major_upgrade, *needs_postgres(14, 18)]
 PAGE = "docs/major-upgrade.md"
@@ -157,6 +157,16 @@ def test_page(lab):
 
     missed = [block.text for block in pages.blocks(PAGE) if block.text not in followed]
     expect(not missed, f"blocks that were not run: {missed}")
+
+
+@pytest.mark.runbooks
+def test_from_the_workstation(lab, desk):
+    site = prepared_site(lab)
+    run_unattended(desk, "major-upgrade -p to=18", confirm="main", kills=True)
+    site.verify(18, site.nodes[:2])
+    desk.run("pgbastion postgres upgrade-finalize --confirm main", timeout=600)
+    lab.wait_healthy(site.nodes)
+    site.verify(18, site.nodes)
 
 
 def test_by_hand(lab):

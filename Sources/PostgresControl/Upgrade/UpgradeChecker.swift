@@ -21,6 +21,8 @@ actor UpgradeChecker: ServerComponent {
     private static let spareBytes: UInt64 = 256 << 20
     /// Limit: a rehearsal of an unchanged cluster counts this long, so that a command's preview and its run share one.
     private static let rehearsalLifetime: Duration = .seconds(120)
+    /// Limit: a check outlives a command that was interrupted. The repeated command waits this long for it, and shares its rehearsal.
+    private static let queueTimeout: Duration = .seconds(120)
     private static let fingerprintedCatalogs: [String] = [
         "pg_class", "pg_attribute", "pg_depend", "pg_proc", "pg_type", "pg_rewrite", "pg_subscription_rel", "pg_subscription", "pg_authid",
         "pg_database", "pg_db_role_setting", "pg_shdepend", "pg_tablespace",
@@ -40,7 +42,12 @@ actor UpgradeChecker: ServerComponent {
 
     /// - Returns: The problems by check.
     func problems(to: Int, mode: PostgresUpgrade.Mode) async throws(BastionError) -> [String: String] {
-        guard !isChecking else { throw BastionError(.busy, "could not check the upgrade: another check is running") }
+        let deadline: ContinuousClock.Instant = .now + Self.queueTimeout
+        while isChecking {
+            guard .now < deadline, (try? await Task.sleep(for: .milliseconds(100))) != nil else {
+                throw BastionError(.busy, "could not check the upgrade: another check is running")
+            }
+        }
         isChecking = true
         defer { isChecking = false }
         let programs: String
