@@ -120,7 +120,7 @@ class Lab:
 
     def add_workstation(self) -> Workstation:
         """Before any other machine. The nodes' API then listens on the network."""
-        workstation = self.machine("desk", watched=False, kind=Workstation)
+        workstation = self.machine("desk", number=200, watched=False, kind=Workstation)
         workstation.prepare()
         self.workstation = workstation
         return workstation
