@@ -44,9 +44,10 @@ actor UpgradeChecker: ServerComponent {
     func problems(to: Int, mode: PostgresUpgrade.Mode) async throws(BastionError) -> [String: String] {
         let deadline: ContinuousClock.Instant = .now + Self.queueTimeout
         while isChecking {
-            guard .now < deadline, (try? await Task.sleep(for: .milliseconds(100))) != nil else {
+            guard .now < deadline, !Task.isCancelled else {
                 throw BastionError(.busy, "could not check the upgrade: another check is running")
             }
+            await pause(.milliseconds(100))
         }
         isChecking = true
         defer { isChecking = false }
