@@ -10,8 +10,9 @@ package struct RunRedaction {
         let memory = RunMemory(journal)
         let tokens = journal.lines.filter { memory.steps[$0["key"]?.string ?? ""]?.operation?.hasPrefix("token.") == true }
             .compactMap { $0["output"]?["value"]?.string }
+        let rotated = journal.lines.compactMap { $0["output"]?["api_token"]?.string }
         let parameters = memory.params.compactMapValues(\.string).filter { Redactor().redact(value: $1, named: $0) == Redactor.mark }
-        redactor = Redactor(secrets: (tokens + parameters.values).map { Secret($0) })
+        redactor = Redactor(secrets: (tokens + rotated + parameters.values).map { Secret($0) })
     }
 
     func redact(json: JSONValue) -> JSONValue { redactor.redact(json: json, judgingNames: false) }
