@@ -69,6 +69,10 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var postgresUpgrade: PostgresUpgrade?
     /// The node whose data was upgraded by hand and waits to be accepted.
     package var manuallyUpgradedNode: NodeName?
+    /// nil: the default one.
+    package var sitePolicy: SitePolicy?
+    /// nil unless the nodes are in several sites.
+    package var siteLosses: [SiteLoss]?
 
     package init(node: NodeName, clusterName: String, version: String) {
         self.node = node
@@ -139,6 +143,7 @@ package struct NodeView: Sendable, Codable, Hashable {
     package var host: String
     package var postgresPort: Int
     package var kind: NodeKind
+    package var site: String?
     package var role: NodeRole
     /// `starting running streaming catching_up cloning rewinding stopped suspended fenced failed unreachable`
     package var state: String
@@ -298,6 +303,8 @@ package struct SynchronousView: Sendable, Codable, Hashable {
     package var wanted: Int?
     /// With `synchronous.named_standbys`: the replicas that have every acknowledged commit. nil without that setting.
     package var namedStandbys: [NodeName]?
+    /// SE2: the rules that still count beside the present one; nil if there are none.
+    package var unsettledRules: [ClusterFacts.Rule]?
     package init() {}
 }
 

@@ -29,6 +29,8 @@ package enum FeatureLevel {
     package static let recordedCauses: UInt32 = 5
     /// `PostgresUpgrade.expendableSlots`.
     package static let expendableSlots: UInt32 = 5
+    /// The sites of the nodes, and the `SitePolicy`.
+    package static let sites: UInt32 = 5
     /// The highest level that a cluster reaches by itself. Higher ones end the rollback window, so they need `upgrade finalize`.
     package static let automatic: UInt32 = plans
     /// Of this program.

@@ -29,6 +29,8 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     package var silentReplicas: [NodeName]?
     /// PX7: the primary's settings, which the proxy applies to its own clients; nil while they are unknown.
     package var clientTimeouts: TCPTimeouts?
+    /// SE16: those of `replicas` that are in this node's site; nil if there are none.
+    package var localReplicas: [NodeName]?
 
     /// PX14: the id of the operation that waits for sessions to become idle.
     package var drainingOperation: String? { switchover?.id ?? drainingUpgrade }

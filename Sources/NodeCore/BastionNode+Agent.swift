@@ -11,6 +11,7 @@ extension BastionNode {
             mayInitialise: identity.mayInitialise && policy.settings.standbyUpstream == nil, guardStatus: guardStatus, facts: facts,
             leaderReport: freshLeaderReport, pledgedBallot: pledgedBallot)
         context.requiresWatchdog = policy.settings.requiresWatchdog
+        context.site = policy.settings.site
         context.promotion = promotionPermission
         context.permanentSlots = policy.settings.permanentSlots
         context.inheritedStandbys = policy.settings.inheritedStandbys

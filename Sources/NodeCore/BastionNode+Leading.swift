@@ -144,7 +144,7 @@ extension BastionNode {
         }
     }
 
-    /// RA17: the leader should reach the primary, and should not share its node.
+    /// RA17: the leader should reach the primary, and should share neither its node nor its site.
     private mutating func considerPlacement() {
         guard let primary = state.primary?.memberID, !raft.isTransferring, !membershipChanges.hasPendingAdds else { return }
         if let target = leaseRelay.betterLeader(primary: primary, raft: raft, now: now),
@@ -154,12 +154,11 @@ extension BastionNode {
             if handOver(to: target) {
                 log(.warning, "raft.placement", "transferring Raft leadership: only another member reaches the primary", ["rule": "RA17"])
             }
-        } else if primary == identity.memberID,
-            let target = leadership.successorAwayFromPrimary(state: state, raft: raft, reports: reports.byNode, now: now)
-        {
+        } else if let target = leadership.successorAwayFromPrimary(state: state, raft: raft, reports: reports.byNode, now: now) {
             leadership.recordTransferAttempt(now: now)
             if handOver(to: target) {
-                log(.info, "raft.placement", "transferring Raft leadership: the primary runs on this node", ["rule": "RA17"])
+                let place: String = primary == identity.memberID ? "on this node" : "in this site"
+                log(.info, "raft.placement", "transferring Raft leadership: the primary runs \(place)", ["rule": "RA17"])
             }
         }
     }

@@ -14,6 +14,7 @@ extension BastionNode {
         own.isStopping = shutdown.isStopping
         own.isCheckOverdue = stalls.isCheckOverdue(interval: policy.settings.healthInterval, now: now) ? true : nil
         own.fileTags = policy.settings.tags
+        own.site = policy.settings.site
         own.programLevel = identity.programLevel
         own.provenPeers = provenPeers
         own.stateMark = stateMark
@@ -39,6 +40,7 @@ extension BastionNode {
         var own = NodeReport(node: identity.name, memberID: identity.memberID, version: identity.version)
         own.apiURL = identity.apiURL
         own.agentState = "running"
+        own.site = policy.settings.site
         own.programLevel = identity.programLevel
         own.provenPeers = provenPeers
         own.stateMark = stateMark

@@ -30,6 +30,9 @@ struct ClusterObservation {
         reports[node].flatMap { now.since($0.at) <= settings.reportMaxAge ? $0.report : nil }
     }
 
+    /// Before the upgrade is finalized, only the node's report has it.
+    func site(of node: NodeRecord) -> String? { state.featureLevel >= FeatureLevel.sites ? node.site : reports[node.name]?.report.site }
+
     /// Like `fresh`, but allows for the age that a report gains when the Raft leader relays it to a follower.
     func currentReport(of node: NodeName, at now: ClockStamp) -> NodeReport? {
         let limit: Duration = settings.reportMaxAge + (raft.role == .leader ? .zero : .seconds(1))

@@ -28,7 +28,11 @@ struct FactCollector {
         facts.primary = state.primary.map { ($0.node, $0.phase == .serving ? .serving : $0.phase == .ended ? .ended : .assigned) }
         facts.operation = state.operation.map(\.facts)
         facts.hasRestartHold = state.hold != nil
-        facts.strictReplicaCount = state.synchronous.mode == .strict ? state.synchronous.current?.required ?? 0 : 0
+        facts.isPaused = state.paused != nil
+        facts.synchronousMode = state.synchronous.mode.rawValue
+        facts.synchronousCount = state.synchronous.wanted
+        facts.rules = state.synchronous.rules.map(\.facts)
+        facts.sitePolicy = state.sitePlacement.policy
         facts.upstream = observed.standbyView?.upstream.address
         return facts
     }
@@ -43,7 +47,11 @@ struct FactCollector {
         facts.isVoter = observed.raft.membership.voters.contains(server)
         facts.isInContact = observed.contact(with: server) == .answers
         facts.isStreaming = report?.isStreaming == true
-        facts.mayBeSynchronous = state.primary.map { state.mayBeSynchronous(record, under: $0.node) } ?? false
+        facts.site = observed.site(of: record)
+        facts.isTaggedNosync = record.tags.nosync
+        facts.taggedUpstream = record.tags.replicatefrom.flatMap { $0 == state.primary?.node ? $0 : taggedUpstream(of: record) }
+        facts.failoverPriority = record.tags.priority / 100
+        facts.position = report?.position?.lsn
         facts.isTaggedNostream = state.isTaggedNostream(record.name)
         facts.lagBytes = (primaryServer?.flushLSN ?? .zero) - (own?.replayedLSN ?? .zero)
         facts.isReplayPaused = own?.isReplayPaused == true
@@ -74,6 +82,11 @@ struct FactCollector {
         return assessment
     }
 
+    /// nil if the tag has no effect.
+    private func taggedUpstream(of record: NodeRecord) -> NodeName? {
+        state.primary.flatMap { state.taggedUpstream(of: record.name, under: $0.node) }
+    }
+
     private func replayObstacle(promoting candidate: NodeName) -> String? {
         var replicas: [NodeName: [String: Int]] = differingReplicas
         return replicas.removeValue(forKey: candidate).flatMap { SettingsComparison.replayObstacle(candidate: $0, otherReplicas: replicas) }
@@ -89,6 +102,10 @@ struct FactCollector {
     private var primaryServer: ServerFacts? { state.primary.flatMap { report(of: $0.node) }?.facts?.server }
 
     private func report(of name: NodeName) -> NodeReport? { observed.currentReport(of: name, at: now) }
+}
+
+extension AckRule {
+    var facts: ClusterFacts.Rule { ClusterFacts.Rule(primary: primary.node, required: required, members: members.map(\.node)) }
 }
 
 extension ClusterState {

@@ -273,14 +273,16 @@ final class RouteBoard: Sendable {
 }
 
 extension RouteBoard.State {
-    /// PX4: in rotation, fewest sessions first; equals take turns.
+    /// PX4: in rotation, in this node's site if possible, fewest sessions first; equals take turns.
     ///
     /// A client's address stays with its replica while that has at most `together` sessions more than the emptiest: the
     /// processes of `pg_dump -j` share a snapshot, and nobody but the server can read a cancel request inside TLS.
     mutating func chooseReplica(
         for client: IPHost, excluding failed: Set<NodeName>, together: Int
     ) -> RouteBoard.Target? {
-        let able = table.replicas.filter { isOpen($0.node) && knowsRules(of: $0.node) && !failed.contains($0.node) }
+        let open = table.replicas.filter { isOpen($0.node) && knowsRules(of: $0.node) && !failed.contains($0.node) }
+        let local = open.filter { table.localReplicas?.contains($0.node) == true }
+        let able = local.isEmpty ? open : local
         guard !able.isEmpty else { return nil }
         turn &+= 1
         let start = turn % able.count

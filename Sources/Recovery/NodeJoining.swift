@@ -12,6 +12,8 @@ package struct NodeJoining {
         /// nil: the one from which the member is reached.
         let address: String?
         let isWitness: Bool
+        /// That of the node which this machine replaces.
+        package var site: String?
         /// The size of the primary's data.
         let dataBytes: Int64?
         let isDryRun: Bool
@@ -83,6 +85,7 @@ package struct NodeJoining {
             }
         text.adapt(toNode: order.node, address: address, path: path)
         text.command = "runbook run"
+        text["node.site"] = order.site
         text["cluster.peers"] = "[\(order.peer.member)]"
         text["raft.join"] = "true"
         guard !order.isWitness else {

@@ -5,10 +5,11 @@ import Testing
 @Suite struct ReplicasLeftTests {
     private func refusal(required: Int, streaming: [Bool], overrides: [String] = []) throws -> BastionError? {
         var facts = ClusterFacts()
-        facts.strictReplicaCount = required
+        facts.synchronousMode = "strict"
+        facts.rules = [ClusterFacts.Rule(primary: try #require(NodeName("primary")), required: required, members: [])]
         for (index, isStreaming) in streaming.enumerated() {
             var node = ClusterFacts.Node(name: try #require(NodeName("node\(index)")), assessment: NodeAssessment(standing: "ready"))
-            (node.isStreaming, node.mayBeSynchronous) = (isStreaming, true)
+            node.isStreaming = isStreaming
             facts.nodes.append(node)
         }
         var review = ChangeReview(overrides: overrides)

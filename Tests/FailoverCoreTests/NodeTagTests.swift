@@ -105,7 +105,7 @@ import Testing
         var reports = ["a": report("a", .primary, lsn: 900), "b": report("b", .replica, lsn: 900)]
         reports["b"]?.facts?.server?.slots = [SlotFacts(name: "c", isPhysical: true, isActive: false)]
         func source(besides failed: Set<NodeName> = []) -> NodeName {
-            bench.state.cloneSource(for: name("c"), under: name("a"), besides: failed) { reports[$0.rawValue] }
+            CloneSources(for: name("c"), site: nil, under: name("a"), besides: failed, state: bench.state) { reports[$0.rawValue] }.best
         }
         #expect(source() == name("b"))
         #expect(source(besides: [name("b")]) == name("a"), "it failed")

@@ -39,8 +39,30 @@ package struct ChangeChecks: Sendable {
             !node.isWitness && node.name != facts.primary?.name && node.assessment.standing == "ready" && !node.assessment.barred
                 && !node.isDrained && node.isStreaming && node.assessment.unfitReason == nil
         }
-        let ready: [ClusterFacts.Node] = all.filter { $0.assessment.takeoverObstacle == nil }
-        return ready.isEmpty ? all : ready
+        let allowed: [ClusterFacts.Node] = all.filter { !facts.needsOperator(for: $0) }
+        let ready: [ClusterFacts.Node] = allowed.filter { $0.assessment.takeoverObstacle == nil }
+        return inBestSite(ready.isEmpty ? allowed : ready)
+    }
+
+    /// SE15: those of `nodes` that are in the primary's site, or else in the best of the others. None is in a manual site.
+    package func inBestSite(_ nodes: [ClusterFacts.Node]) -> [ClusterFacts.Node] {
+        func rank(_ node: ClusterFacts.Node) -> Int { facts.sitePolicy.rank(of: node.site, primarySite: facts.primarySite) }
+        let allowed: [ClusterFacts.Node] = nodes.filter { !facts.needsOperator(for: $0) }
+        let best: Int? = allowed.map(rank).min()
+        return allowed.filter { rank($0) == best }
+    }
+
+    /// The node that `--site` stands for: the primary if it serves there, else the site's best replica.
+    package func target(inSite site: String) throws(BastionError) -> NodeName {
+        if let missing = facts.objection(toSite: site) { throw missing }
+        let members: [ClusterFacts.Node] = facts.nodes.filter { $0.site == site }
+        if let primary = members.first(where: { facts.isPrimary($0.name) && $0.assessment.serverRole == "primary" }) { return primary.name }
+        func merit(_ node: ClusterFacts.Node) -> (Int, Int, LSN, Int) {
+            (node.assessment.takeoverObstacle == nil ? 1 : 0, node.isStreaming ? 1 : 0, node.position ?? .zero, node.failoverPriority)
+        }
+        if let best = members.filter({ objection(toPromoting: $0.name) == nil }).max(by: { merit($0) < merit($1) }) { return best.name }
+        let reasons: String = members.compactMap { objection(toPromoting: $0.name)?.checks.first?.actual }.joined(separator: "; ")
+        throw .refusal("node.is_replica", "no node in site \"\(site)\" can take over: \(reasons)", "see `pgbastion status`")
     }
 
     /// Leaves out `loss_within_limit`, which needs the positions that only the Raft leader has.
@@ -57,7 +79,9 @@ package struct ChangeChecks: Sendable {
         }
         // Without a primary to lose, the cluster keeps looking for one.
         let isServing: Bool = primary.phase == .serving && facts.node(named: primary.name)?.assessment.serverRole == "primary"
-        let hasSuccessor: Bool = facts.nodes.contains { objection(toPromoting: $0.name) == nil && $0.assessment.difference == nil }
+        let hasSuccessor: Bool = facts.nodes.contains {
+            objection(toPromoting: $0.name) == nil && $0.assessment.difference == nil && !facts.needsOperator(for: $0)
+        }
         review.ask("node.is_replica", hasSuccessor || !isServing, or: "no replica can be promoted", "see `pgbastion status`")
     }
 
@@ -140,7 +164,7 @@ package struct ChangeChecks: Sendable {
 
     /// Why commits would block without this replica; nil if they would not, or block already.
     package func replicaShortage(without name: NodeName) -> String? {
-        let confirming: [NodeName] = facts.nodes.filter { $0.isStreaming && $0.mayBeSynchronous }.map(\.name)
+        let confirming: [NodeName] = facts.nodes.filter { $0.isStreaming && $0.mayConfirm(under: facts.primary?.name) }.map(\.name)
         guard facts.strictReplicaCount > 1, confirming.count == facts.strictReplicaCount, confirming.contains(name) else { return nil }
         return "commits wait for \(facts.strictReplicaCount) replicas in mode strict, and would block without \"\(name)\""
     }

@@ -3,14 +3,19 @@ package struct ClusterFacts: Sendable {
     package struct Node: Sendable {
         package var name: NodeName
         package var assessment: NodeAssessment
+        package var site: String?
         package var isWitness: Bool = false
         package var isDrained: Bool = false
         package var isVoter: Bool = false
         /// It answers the Raft leader.
         package var isInContact: Bool = false
         package var isStreaming: Bool = false
-        /// Its tags let commits wait for it under the present primary.
-        package var mayBeSynchronous: Bool = false
+        package var isTaggedNosync: Bool = false
+        /// The replica that its tag `replicatefrom` makes it stream from, unless that is the primary.
+        package var taggedUpstream: NodeName?
+        package var failoverPriority: Int = 1
+        /// The end of its WAL.
+        package var position: LSN?
         package var isTaggedNostream: Bool = false
         package var lagBytes: UInt64 = 0
         package var isReplayPaused: Bool = false
@@ -22,6 +27,24 @@ package struct ClusterFacts: Sendable {
         package init(name: NodeName, assessment: NodeAssessment) {
             self.name = name
             self.assessment = assessment
+        }
+
+        /// SE7: its tags let commits wait for it.
+        package func mayConfirm(under primary: NodeName?) -> Bool {
+            name != primary && !isTaggedNosync && (taggedUpstream == nil || taggedUpstream == primary)
+        }
+    }
+
+    /// SE1: every commit that was acknowledged under it is on `primary`, and on `required` of the `members`.
+    package struct Rule: Sendable, Codable, Hashable {
+        package var primary: NodeName
+        package var required: Int
+        package var members: [NodeName]
+
+        package init(primary: NodeName, required: Int, members: [NodeName]) {
+            self.primary = primary
+            self.required = required
+            self.members = members
         }
     }
 
@@ -59,8 +82,14 @@ package struct ClusterFacts: Sendable {
     package var primary: (name: NodeName, phase: PrimaryPhase)?
     package var operation: Operation?
     package var hasRestartHold: Bool = false
-    /// How many replicas a commit waits for in mode `strict`; 0 in other modes.
-    package var strictReplicaCount: Int = 0
+    package var isPaused: Bool = false
+    /// `off`, `quorum` or `strict`.
+    package var synchronousMode: String = "off"
+    /// `synchronous.node_count`.
+    package var synchronousCount: Int = 1
+    /// The last one is in force; the others are not settled yet (SE2).
+    package var rules: [Rule] = []
+    package var sitePolicy: SitePolicy = SitePolicy()
     /// The cluster that this one follows as a standby cluster.
     package var upstream: String?
 
@@ -69,6 +98,24 @@ package struct ClusterFacts: Sendable {
     package func node(named name: NodeName) -> Node? { nodes.first { $0.name == name } }
 
     package func isPrimary(_ name: NodeName) -> Bool { primary?.name == name && primary?.phase != .ended }
+
+    /// How many replicas a commit waits for in mode `strict`; 0 in other modes.
+    var strictReplicaCount: Int { synchronousMode == "strict" ? rules.last?.required ?? 0 : 0 }
+
+    package var sites: [String] { Set(nodes.compactMap(\.site)).sorted() }
+
+    package var primarySite: String? { primary.flatMap { node(named: $0.name)?.site } }
+
+    /// SE15.
+    func needsOperator(for node: Node) -> Bool { sitePolicy.needsOperator(toEnter: node.site, primarySite: primarySite) }
+
+    /// nil if a node is in that site.
+    package func objection(toSite site: String) -> BastionError? {
+        guard !sites.contains(site) else { return nil }
+        return BastionError(
+            .notFound, NodeName.isValid(site) ? "no node is in site \"\(site)\"" : "a site name has \(NodeName.form)",
+            hint: sites.isEmpty ? "set node.site on every node" : "the sites are \(sites.joined(separator: ", "))")
+    }
 }
 
 /// What the checks need to know of a node beyond the other fields of the state document.

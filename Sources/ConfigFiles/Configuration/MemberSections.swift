@@ -11,6 +11,7 @@ extension NodeConfiguration {
     package struct Node: Sendable, Hashable {
         package var name: NodeName
         package var address: HostAddress
+        package var site: String?
         package var stateDirectory = "/var/lib/pgbastion"
         package var runDirectory = "/run/pgbastion"
         /// What part it has in the cluster. `node tag` may say something else.

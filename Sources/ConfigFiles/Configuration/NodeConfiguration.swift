@@ -23,6 +23,7 @@ package struct NodeConfiguration: Sendable, Hashable, CustomStringConvertible {
     package var failover = Failover()
     package var watchdog = Watchdog()
     package var synchronous = Synchronous()
+    package var sites: SiteSettings = SiteSettings()
     package var hooks = Hooks()
     package var backup = Backup()
     /// nil when this cluster follows no other one.

@@ -97,7 +97,7 @@ extension ConfigurationKey {
     private static let rows =
         [Self("version", \.version, .version, "version of the file format; a newer one is rejected", .cluster)]
         + clusterKeys + nodeKeys + raftKeys + proxyKeys + vipKeys + apiKeys + logKeys + postgresqlKeys + copyKeys + failoverKeys
-        + backupKeys + hookKeys
+        + siteKeys + backupKeys + hookKeys
         + standbyClusterKeys + withoutEffect
 
     /// The outermost one; of a key outside of all sections the key itself.

@@ -17,6 +17,7 @@ extension ConfigurationReader {
         checkElection(configuration.raft, lease: configuration.failover.likelyLease)
         checkLease(configuration)
         checkWatchdog(configuration)
+        checkSites(configuration)
         checkHooks(configuration)
         checkSockets(configuration)
         checkVirtualAddress(configuration)
@@ -24,6 +25,17 @@ extension ConfigurationReader {
         checkCopies(configuration.postgresql)
         checkBackup(configuration.backup)
         checkUnused(configuration)
+    }
+
+    private func checkSites(_ configuration: NodeConfiguration) {
+        guard let place = configuration.sites.synchronous, place != .any else { return }
+        if configuration.node.site == nil {
+            collector.error(about: "synchronous.site", "synchronous.site: \(place.rawValue) needs node.site", hint: "set it on every node")
+        }
+        if configuration.synchronous.mode == .off {
+            collector.warning(
+                about: "synchronous.site", "synchronous.site has no effect: synchronous.mode is off", hint: "set synchronous.mode: quorum")
+        }
     }
 
     private func checkTags(_ node: NodeConfiguration.Node) {

@@ -18,6 +18,8 @@ package struct AgentContext: Sendable {
     package var requiresWatchdog = false
     /// What `hooks.before_promotion` says of the present appointment.
     package var promotion = PromotionPermission.granted
+    /// `node.site`.
+    package var site: String?
     /// Slots that the configuration asks for.
     package var permanentSlots: [PermanentSlot] = []
     package var inheritedStandbys: InheritedStandbys?

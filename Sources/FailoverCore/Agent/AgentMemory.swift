@@ -18,6 +18,7 @@ struct AgentMemory: Sendable {
     private(set) var retryAt: ClockStamp?
     private(set) var rewindFailed = false
     private(set) var copies = CopyPause()
+    var localSourceAwaitedSince: ClockStamp?
     private var restores = RestorePause()
     /// A failed recovery has a delay of its own, which must not hold up `node reinit`.
     private var failedRecovery: (request: RecoveryRequest, retryAt: ClockStamp)?

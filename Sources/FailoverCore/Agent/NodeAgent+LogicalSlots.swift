@@ -108,7 +108,7 @@ extension NodeAgent {
         let certificates = c.state.certificates.filter { $0.operationID == failover.id }
         let reported = ([failover.lsn] + certificates.map(\.lastKnownPrimaryLSN)).compactMap { $0 }.max()
         let fork = server.history.last?.switchPoint ?? server.flushLSN ?? .zero
-        let wasAwaited = c.record?.tags.replicatefrom == nil && c.record?.tags.nosync != true && reported ?? fork <= fork
+        let wasAwaited = !c.copiesFailoverSlots && c.record?.tags.nosync != true && reported ?? fork <= fork
         if wasAwaited, server.slots.carried.allSatisfy({ $0.isFailover == true }) { return nil }
         return WALGap(fork: fork, reported: reported, timeLimit: c.promoteTimeout / 2, now: c.now)
     }
@@ -149,7 +149,7 @@ extension NodeAgent {
 }
 
 extension AgentContext {
-    /// A cascading replica cannot use PostgreSQL's slot synchronization. The tag decides, not the present upstream, because each change
-    /// of method costs the copies.
-    var copiesFailoverSlots: Bool { record?.tags.replicatefrom != nil }
+    /// A cascading replica cannot use PostgreSQL's slot synchronization. The tag or `sites.cascade` decides, not the present upstream,
+    /// because each change of method costs the copies.
+    var copiesFailoverSlots: Bool { record.map { $0.tags.replicatefrom != nil || state.sitePlacement.mayCascade($0) } ?? false }
 }

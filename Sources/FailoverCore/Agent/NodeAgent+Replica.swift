@@ -163,6 +163,7 @@ extension NodeAgent {
     private mutating func clone(_ primary: PostgresEndpoint, reason: String, _ c: AgentContext) -> [AgentStep] {
         memory.cloneReason = reason
         memory.state = "cloning"
+        guard !awaitsLocalCloneSource(under: primary.node, context: c) else { return [.watchClosely] }
         let source = cloneSource(under: primary.node, c) ?? primary
         guard memory.copies.isOver(for: source, c.now) else { return [] }
         return [.act(.clone(source: source, slot: c.ownSlot))]

@@ -22,8 +22,18 @@ extension NodeAgent {
 
     /// AG16: the server to copy the data from when nobody named one.
     func cloneSource(under root: NodeName, _ c: AgentContext) -> PostgresEndpoint? {
-        let source = c.state.cloneSource(for: c.me, under: root, besides: memory.copies.failedSources) { c.report(of: $0) }
-        return c.state.endpoint(of: source)
+        c.state.endpoint(of: cloneSources(under: root, context: c).best)
+    }
+
+    /// SE16: a new member is ready to clone before the replicas have made its slot. A few seconds save a copy between sites.
+    mutating func awaitsLocalCloneSource(under root: NodeName, context c: AgentContext) -> Bool {
+        let isPending: Bool = cloneSources(under: root, context: c).isLocalSourcePending
+        memory.localSourceAwaitedSince = isPending ? memory.localSourceAwaitedSince ?? c.now : nil
+        return memory.localSourceAwaitedSince.map { c.now.since($0) < .seconds(5) } ?? false
+    }
+
+    private func cloneSources(under root: NodeName, context c: AgentContext) -> CloneSources {
+        CloneSources(for: c.me, site: c.site, under: root, besides: memory.copies.failedSources, state: c.state, report: c.report)
     }
 
     /// AG20: nobody connects to the slot of a replica that follows another one. It is moved after the replica, so that the replica
@@ -69,30 +79,6 @@ extension NodeAgent {
     private static let segment: UInt64 = 16 << 20
 }
 
-extension ClusterState {
-    /// A replica tagged `clonefrom` that keeps up, first the one that `node` streams from; else `root`, which has the newest data.
-    package func cloneSource(
-        for node: NodeName, under root: NodeName, besides failed: Set<NodeName> = [], _ report: (NodeName) -> NodeReport?
-    ) -> NodeName {
-        let newest = report(root)?.facts?.server
-        let fit = dataNodes.map(\.name).filter { name in
-            guard let record = nodes[name], record.tags.clonefrom, name != node, name != root, record.standing == .ready, !record.drained,
-                !failed.contains(name), let found = report(name), found.isStreaming, found.facts?.storage == .healthy,
-                let server = found.facts?.server, server.hasSlot(for: node), let end = found.position
-            else { return false }
-            guard let newest, !newest.isInRecovery else { return true }
-            return server.timeline == newest.timeline && (newest.flushLSN ?? .zero) - end.lsn <= ClusterState.cloneLag
-        }
-        if let own = wantedUpstream(of: node, under: root), fit.contains(own) { return own }
-        guard !fit.isEmpty, let place = dataNodes.firstIndex(where: { $0.name == node }) else { return fit.first ?? root }
-        // Several that are copied at once take several sources.
-        return fit[place % fit.count]
-    }
-
-    /// Limit: a copy of older data would have to catch up for long.
-    private static let cloneLag: UInt64 = 64 << 20
-}
-
 extension ServerFacts {
-    fileprivate func hasSlot(for node: NodeName) -> Bool { slots.contains { $0.name == node.slotName && $0.isPhysical } }
+    func hasSlot(for node: NodeName) -> Bool { slots.contains { $0.name == node.slotName && $0.isPhysical } }
 }

@@ -15,6 +15,7 @@ package enum CandidateForecast {
             found.append("SE5: standing \(node.standing.rawValue)\(node.standingReason.isEmpty ? "" : " (\(node.standingReason))")")
         }
         if state.isBarred(node) { found.append("SE5: tagged \(node.tags.barringTag)") }
+        if let manual = state.sitePlacement.objection(to: node) { found.append(manual) }
         if node.drained { found.append("SE5: drained") }
         guard let report else { return found + ["DE7: it has not reported"] }
         guard isFresh else { return found + ["DE7: silent"] }

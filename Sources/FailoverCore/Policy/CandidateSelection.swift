@@ -16,6 +16,8 @@ package struct CandidateSelection: Sendable, Hashable {
         package var hasSlots = false
         /// Its readiness check found something that a primary needs. It is still better than no primary, or than losing commits.
         package var promotionObstacle: String?
+        /// SE15: the lower, the better.
+        package var siteRank: Int = 0
         var isReady: Bool { promotionObstacle == nil }
         var isCascading: Bool { node.tags.replicatefrom != nil }
     }
@@ -85,6 +87,7 @@ package struct CandidateSelection: Sendable, Hashable {
         guard !q.excluded.contains(node.name) else { return no("SE10: its promotion failed in this operation") }
         guard node.standing == .ready else { return no("SE5: standing \(node.standing.rawValue)") }
         guard !q.state.isBarred(node) else { return no("SE5: tagged \(node.tags.barringTag)") }
+        if let manual = q.state.sitePlacement.objection(to: node) { return no(manual) }
         guard !node.drained else { return no("SE5: drained") }
         guard let pledge = q.pledges[node.name] else { return no("SE3: has not pledged") }
         guard pledge.storage == .healthy || pledge.storage == .full else { return no("DE4: storage \(pledge.storage.rawValue)") }
@@ -124,7 +127,7 @@ package struct CandidateSelection: Sendable, Hashable {
                 // Whose postmaster stands still cannot be promoted.
                 isSuspect: pledge.isStopped && q.suspects.contains(node.name) || report.facts?.refusesSessions == true,
                 hasSlots: report.slotCopies(under: q.state.primary?.token)?.allSatisfy { $0.state == .ready } ?? false,
-                promotionObstacle: report.facts?.readiness?.promotionObstacle))
+                promotionObstacle: report.facts?.readiness?.promotionObstacle, siteRank: q.state.sitePlacement.rank(of: node)))
     }
 
     /// SE6: mode `off` within `failover.max_lag_threshold`, or what an operator allowed. Another mode counts from the moment
@@ -148,7 +151,9 @@ package struct CandidateSelection: Sendable, Hashable {
         if a.isLossless, a.pledge.isStopped != b.pledge.isStopped { return b.pledge.isStopped }
         if (a.pledge.storage == .full) != (b.pledge.storage == .full) { return b.pledge.storage == .full }
         if a.isLossless, a.hasSlots != b.hasSlots { return a.hasSlots }
+        if a.isLossless, a.siteRank != b.siteRank { return a.siteRank < b.siteRank }
         if a.pledge.position != b.pledge.position { return a.pledge.position > b.pledge.position }
+        if a.siteRank != b.siteRank { return a.siteRank < b.siteRank }
         if a.isReady != b.isReady { return a.isReady }
         let backlog: UInt64 = 64 << 20
         let slow = (a.pledge.position.lsn - a.pledge.replayed > backlog, b.pledge.position.lsn - b.pledge.replayed > backlog)

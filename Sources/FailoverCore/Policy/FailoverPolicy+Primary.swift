@@ -149,11 +149,11 @@ extension FailoverPolicy {
     func hasAlternative(to primary: NodeName, _ c: PolicyContext) -> Bool { !alternatives(to: primary, c).isEmpty }
 
     private func alternatives(to primary: NodeName, _ c: PolicyContext) -> [NodeName] {
-        c.state.dataNodes.filter { node in
+        c.state.possibleSuccessors(of: primary).filter { node in
             guard let report = c.fresh(node.name), let facts = report.facts, !facts.refusesSessions, report.unfitToLead == nil else {
                 return false
             }
-            return node.name != primary && node.mayTakeOver && facts.server?.isInRecovery == true && facts.readiness?.difference == nil
+            return facts.server?.isInRecovery == true && facts.readiness?.difference == nil
         }.map(\.name)
     }
 
@@ -162,8 +162,8 @@ extension FailoverPolicy {
     private func hasProvableAlternative(to primary: PrimaryRecord, _ c: PolicyContext) -> Bool {
         guard c.state.synchronous.mode != .off, !c.state.synchronous.degraded else {
             guard let end = c.fresh(primary.node)?.stopped?.end else { return false }
-            return c.state.dataNodes.contains { node in
-                guard node.name != primary.node, !node.tags.nofailover, let position = c.fresh(node.name)?.position else { return false }
+            return c.state.dataNodes.filter(c.state.sitePlacement.mayTakeOver).contains { node in
+                guard node.name != primary.node, let position = c.fresh(node.name)?.position else { return false }
                 return position >= end
             }
         }
@@ -178,9 +178,10 @@ extension FailoverPolicy {
     private func isAheadOfCandidates(_ primary: NodeName, _ c: PolicyContext) -> Bool {
         let awaited = Set(c.state.synchronous.rules.flatMap(\.members).map(\.node))
         let others = c.state.dataNodes.filter { $0.name != primary }
-        let barred = others.filter { $0.tags.nofailover && awaited.contains($0.name) }.compactMap { c.fresh($0.name)?.position }.max()
+        let mayTakeOver = c.state.sitePlacement.mayTakeOver
+        let barred = others.filter { !mayTakeOver($0) && awaited.contains($0.name) }.compactMap { c.fresh($0.name)?.position }.max()
         guard let barred else { return false }
-        let best = others.filter { !$0.tags.nofailover }.compactMap { c.fresh($0.name)?.position }.max()
+        let best = others.filter(mayTakeOver).compactMap { c.fresh($0.name)?.position }.max()
         return best.map { $0 < barred } ?? true
     }
 

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// `node.tags` of the nodes' files.
+/// What the nodes' files say of their part in the cluster.
 extension FailoverPolicy {
     /// Each node says what stands in its file, and the leader commits it. Programs of the first version cannot read that.
     func takeFileTags(_ c: PolicyContext, _ d: inout PolicyDecision) {
@@ -10,6 +10,18 @@ extension FailoverPolicy {
             guard let said = reported, said != node.fileTags ?? NodeTagValues() else { continue }
             return d.propose(.setFileTags(node: node.name, memberID: node.memberID, said), [])
         }
+    }
+
+    /// Each node reports its site, and the leader's file has the policy.
+    func takeSites(context c: PolicyContext, decision d: inout PolicyDecision) {
+        guard c.state.featureLevel >= FeatureLevel.sites else { return }
+        for node in c.state.memberNodes {
+            guard let report = c.fresh(node.name), report.site != node.site else { continue }
+            return d.propose(.setSite(node: node.name, memberID: node.memberID, site: report.site), ["SE14"])
+        }
+        let present: SitePolicy = c.state.sitePlacement.policy
+        let wanted: SitePolicy = settings.sites.applied(to: present)
+        if wanted != present { d.propose(.setSitePolicy(wanted), ["SE14", "SE15"]) }
     }
 
     /// AG25: a replica that is not to stream from the primary streams from another one, or replays the archive.

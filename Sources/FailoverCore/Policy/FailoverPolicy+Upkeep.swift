@@ -6,6 +6,7 @@ extension FailoverPolicy {
         clearBarrier(c, &d)
         settleSynchronous(c, &d)
         takeFileTags(c, &d)
+        takeSites(context: c, decision: &d)
         updateStandings(c, &d)
         proposeSynchronousMode(c, &d)
         changeSynchronous(c, &d)

@@ -68,6 +68,8 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var upgrade: UpgradeReport?
     /// DE3: a health check has gone unanswered for a while, so `facts` may be out of date; nil otherwise.
     package var isCheckOverdue: Bool?
+    /// `node.site`.
+    package var site: String?
 
     package init(node: NodeName, memberID: MemberID, version: String) {
         self.node = node

@@ -31,6 +31,10 @@ package struct PolicySettings: Sendable, Hashable {
     package var restartHoldMilliseconds: Int64 = 60_000
     /// `node.tags` of this node's file, a proposal for the cluster.
     package var tags = NodeTagValues()
+    /// `node.site`.
+    package var site: String?
+    /// Of this node's file, a proposal for the cluster.
+    package var sites: SiteSettings = SiteSettings()
     /// `standby_cluster` of this node's file, a proposal for the cluster.
     package var standbyUpstream: StandbyUpstream?
     /// D8: this node becomes no primary without its watchdog device.

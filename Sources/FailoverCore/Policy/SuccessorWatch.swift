@@ -37,7 +37,7 @@ struct SuccessorWatch: Sendable {
     /// DE2: why a failover could promote nobody; nil if it may.
     func obstacleToFailover(from primary: NodeName, _ context: PolicyContext) -> String? {
         func isReachable(_ node: NodeName) -> Bool { Self.isLongAgo(silentAt[node], now: context.now) }
-        guard context.state.dataNodes.contains(where: { $0.name != primary && $0.mayTakeOver && isReachable($0.name) }) else {
+        guard context.state.possibleSuccessors(of: primary).contains(where: { isReachable($0.name) }) else {
             return "no other node could take over"
         }
         guard let rule = context.state.synchronous.current, rule.required > 0 else { return nil }
@@ -48,7 +48,9 @@ struct SuccessorWatch: Sendable {
     private static func isLongAgo(_ instant: ClockStamp?, now: ClockStamp) -> Bool { instant.map { now.since($0) >= recoveryTime } ?? true }
 }
 
-extension NodeRecord {
-    /// SE5, as far as the cluster state tells.
-    var mayTakeOver: Bool { standing == .ready && !tags.nofailover && !drained }
+extension ClusterState {
+    /// SE5 and SE15, as far as the cluster state tells.
+    package func possibleSuccessors(of primary: NodeName) -> [NodeRecord] {
+        dataNodes.filter { $0.name != primary && $0.standing == .ready && !$0.drained && sitePlacement.mayTakeOver($0) }
+    }
 }

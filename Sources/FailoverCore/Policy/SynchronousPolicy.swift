@@ -21,9 +21,10 @@ package enum SynchronousPolicy {
         let ready: [AckRule.Member] = possible.filter { (member: AckRule.Member) -> Bool in
             let report: NodeReport? = reports[member.node]?.report
             return report?.facts?.readiness?.promotionObstacle == nil && report?.facts?.server?.applyDelay == nil
-                && state.nodes[member.node]?.tags.nofailover != true
+                && state.nodes[member.node].map(state.sitePlacement.mayTakeOver) == true
         }
-        var members = preferred(possible, ready: ready, isExact: settings.namesStandbys, state)
+        var members = preferred(possible, ready: ready, isExact: settings.namesStandbys, under: primary.node, state)
+        members = state.sitePlacement.withoutSpareRemoteMembers(members, under: primary.node)
         if !state.synchronous.isSettled {
             // D17: one change at a time, unless the members that this one waits for failed meanwhile: it would never end.
             guard current.required > possible.filter(current.members.contains).count else { return nil }
@@ -39,7 +40,7 @@ package enum SynchronousPolicy {
             return nil
         }
         // D20: strict waits for as many as were asked for; fewer would be refused.
-        if mode == .strict && required < state.synchronous.wanted { return nil }
+        if mode == .strict && (required < state.synchronous.wanted || state.sitePlacement.lacksRemoteConfirmation(rule)) { return nil }
         return .beginSyncChange(
             token: primary.token, generation: state.synchronous.generation + 1, mode: mode, rule: rule)
     }
@@ -69,13 +70,17 @@ package enum SynchronousPolicy {
         token: FencingToken, primary: AckRule.Member, followers: [AckRule.Member], state: ClusterState
     ) -> AckRule {
         let wanted: Int = state.synchronous.wanted
-        var members: [AckRule.Member] = preferred(followers, ready: followers, isExact: false, state)
+        let members: [AckRule.Member] = preferred(followers, ready: followers, isExact: false, under: primary.node, state)
+        let rule: AckRule = AckRule(token: token, primary: primary, members: members, required: min(wanted, members.count))
+        guard state.synchronous.mode == .strict, members.count < wanted || state.sitePlacement.lacksRemoteConfirmation(rule) else {
+            return rule
+        }
         // D20: a rule without members blocks commits until there are enough.
-        if state.synchronous.mode == .strict, members.count < wanted { members = [] }
-        return AckRule(token: token, primary: primary, members: members, required: min(wanted, members.count))
+        return AckRule(token: token, primary: primary, members: [], required: 0)
     }
 
-    /// `quorum` once two replicas are ready, unless the operator said otherwise; once on, it stays on while there is a replica, and degrades.
+    /// `quorum` once two replicas are ready, or one with `synchronous.site` or after a restore, unless the operator said otherwise.
+    /// Once on, it stays on while there is a replica, and degrades.
     private static func wantedMode(state: ClusterState, streaming: Set<NodeName>) -> SynchronousMode {
         if let configured = state.synchronous.configured { return configured }
         if state.synchronous.mode != .off {
@@ -83,7 +88,8 @@ package enum SynchronousPolicy {
             // A node that rejoins is removed first (RA10). That is no decision to run with fewer nodes.
             return state.isReplacingNode ? state.synchronous.mode : .off
         }
-        return streaming.count >= 2 ? .quorum : .off
+        let isAskedFor: Bool = state.synchronous.isInterrupted == true || state.sitePlacement.policy.synchronous != .any
+        return streaming.count >= (isAskedFor ? 1 : 2) ? .quorum : .off
     }
 
     private static func wantedMembers(
@@ -104,19 +110,22 @@ package enum SynchronousPolicy {
         return keeps + added
     }
 
-    /// Whose confirmation is worth most: that of nodes that may take over, so that one of them has everything, and among them of the
-    /// highest `sync_priority`. Others only fill the set up to the count: with more of them, a commit could miss every preferred one.
+    /// Whose confirmation is worth most: that of nodes where `synchronous.site` asks for (SE14); among them of those that may take over,
+    /// so that one has everything; then of the highest `sync_priority`. Others only fill the set up to the count: with more of them, a
+    /// commit could miss every preferred one.
     ///
     /// - Parameters:
     ///   - members: Among equals the earlier one is taken, so present members come first.
     ///   - isExact: Not even the best may exceed the count.
     private static func preferred(
-        _ members: [AckRule.Member], ready: [AckRule.Member], isExact: Bool, _ state: ClusterState
+        _ members: [AckRule.Member], ready: [AckRule.Member], isExact: Bool, under primary: NodeName, _ state: ClusterState
     ) -> [AckRule.Member] {
+        let placement: SitePlacement = state.sitePlacement
         func rank(_ member: AckRule.Member) -> Int {
             let tags = state.nodes[member.node]?.tags ?? NodeTags()
             let fitness: Int = tags.nofailover ? 0 : ready.contains(member) ? 2 : 1
-            return (tags.syncPriority ?? 1) + fitness * (NodeTag.priorities.upperBound + 1)
+            let place: Int = placement.prefersConfirmation(from: member.node, under: primary) ? 3 : 0
+            return (tags.syncPriority ?? 1) + (place + fitness) * (NodeTag.priorities.upperBound + 1)
         }
         let groups: [[AckRule.Member]] = Set(members.map(rank)).sorted(by: >).map { next in members.filter { rank($0) == next } }
         let best: Int = isExact ? 0 : groups.first?.count ?? 0

@@ -35,6 +35,10 @@ package struct RoutingView: Sendable {
         table.upgradeHoldLimit = holdingUpgrade.map { .milliseconds($0.maxPauseMilliseconds) }
         if let upgrade = holdingUpgrade, upgrade.phase == .hold || upgrade.phase == .stop { table.drainingUpgrade = upgrade.id }
         table.replicas = replicas.map(backend)
+        if let site = settings.site {
+            let local = table.replicas.map(\.node).filter { state.nodes[$0]?.site == site }
+            table.localReplicas = local.isEmpty ? nil : local
+        }
         table.silentReplicas = silentReplicas
         table.clientTimeouts = clientTimeouts
         let encryption = state.dataNodes.compactMap { reports[$0.name]?.report.facts?.server?.encryption }.filter(\.isOn)

@@ -144,6 +144,8 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     case beginRotation(generation: UInt64, SecretsOffer, retiring: [String])
     case finishRotation(generation: UInt64, confirmed: [NodeName])
     case upgradePostgres(UpgradeCommand)
+    case setSite(node: NodeName, memberID: MemberID, site: String?)
+    case setSitePolicy(SitePolicy)
 }
 
 /// The content of `AssignPrimary`.

@@ -172,6 +172,10 @@ extension ClusterState {
             try beginRotation(generation: generation, offer: offer, retiring: retiring)
         case .finishRotation(let generation, let confirmed): try finishRotation(generation: generation, confirmed: confirmed)
         case .upgradePostgres(let command): try upgradePostgres(command, entry: entry, term: term)
+        case .setSite(let node, let memberID, let site):
+            guard nodes[node]?.memberID == memberID else { throw Rejection("CS4", "node \"\(node)\" is not registered with this member id") }
+            nodes[node]?.site = site
+        case .setSitePolicy(let policy): sitePolicy = policy == SitePolicy() ? nil : policy
         case .digestMark: break
         case .clearBarrier(let node, let mark): try clearBarrier(node, mark)
         case .acceptPrimary(let node, let memberID): try acceptPrimary(node, memberID, at: entry.wallTime)
@@ -219,6 +223,7 @@ extension ClusterState {
             merged.drained = known.drained
             merged.drainMilliseconds = known.drainMilliseconds
             merged.fence = known.fence
+            merged.site = known.site
             merged.keepTags(of: known)
         } else {
             guard tombstones.contains(known.memberID) else {

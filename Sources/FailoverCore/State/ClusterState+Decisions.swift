@@ -173,6 +173,9 @@ private struct DecisionLine {
         case .tagNode(let node, _, let set, let removed):
             let words = [set.text].filter { !$0.isEmpty } + removed.map { "\($0.rawValue) as its file says" }
             return DecisionLine("node.tagged", "\(node): \(words.joined(separator: ", "))", node: node)
+        case .setSite(let node, _, let site):
+            return DecisionLine("node.site", site.map { "\(node) is in site \($0)" } ?? "\(node) has no site", node: node)
+        case .setSitePolicy(let policy): return DecisionLine("sites.changed", policy.text)
         case .followCluster(let upstream): return DecisionLine("standby.follows", "the cluster follows \(upstream.address)")
         case .demoteCluster(let id, let end, let divergence):
             let address: String = before.operation?.demotion?.upstream.address ?? "another one"

@@ -40,9 +40,13 @@ extension ClusterState {
 
     // MARK: Following another replica
 
-    /// AG25: the replica that `node` is to stream from when `root` is the primary; nil: from the primary itself. What files say may
-    /// name nobody, or go in a circle.
+    /// AG25, SE16: the replica that `node` is to stream from when `root` is the primary; nil: from the primary itself.
     package func wantedUpstream(of node: NodeName, under root: NodeName) -> NodeName? {
+        taggedUpstream(of: node, under: root) ?? nodes[node].flatMap { sitePlacement.relay(for: $0, under: root) }
+    }
+
+    /// As `replicatefrom` says. What files say may name nobody, or go in a circle.
+    package func taggedUpstream(of node: NodeName, under root: NodeName) -> NodeName? {
         guard node != root, let source = nodes[node]?.tags.replicatefrom, source != root else { return nil }
         guard !isTaggedNostream(node), !isTaggedNostream(source) else { return nil }
         var passed: Set = [node]
@@ -72,9 +76,9 @@ extension ClusterState {
         return nil
     }
 
-    /// SE7: commits may wait for the node when `root` is the primary: it streams from there and not from another replica.
+    /// SE7: commits may wait for the node when `root` is the primary: no tag makes it stream from another replica.
     package func mayBeSynchronous(_ node: NodeRecord, under root: NodeName) -> Bool {
-        !node.tags.nosync && wantedUpstream(of: node.name, under: root) == nil
+        !node.tags.nosync && taggedUpstream(of: node.name, under: root) == nil
     }
 
     /// The node whose server sends to this one.

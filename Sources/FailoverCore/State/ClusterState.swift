@@ -63,6 +63,8 @@ package struct ClusterState: Sendable, Codable, Hashable {
     package var postgresUpgrade: PostgresUpgrade?
     /// See `isReplacingNode`.
     var lastRemovalWasRejoin: Bool?
+    /// nil: the default one.
+    package var sitePolicy: SitePolicy?
 
     /// Limits, each named.
     package enum Caps {
@@ -150,6 +152,8 @@ package struct NodeRecord: Sendable, Codable, Hashable {
     /// What the node's file says of its part, and what commands said; `tags` follows from both.
     package var fileTags: NodeTagValues?
     package var orderedTags: NodeTagValues?
+    /// nil: it has none, or the cluster is below `FeatureLevel.sites`.
+    package var site: String?
 
     package init(
         name: NodeName, memberID: MemberID, host: String, raftPort: Int, postgresPort: Int, kind: NodeKind,

@@ -45,6 +45,7 @@ extension ClusterCommand {
         case .appendJournal: FeatureLevel.journals
         case .setAccessRules, .enforceAccessRules, .beginRotation, .finishRotation: FeatureLevel.accessRules
         case .upgradePostgres: FeatureLevel.postgresUpgrade
+        case .setSite, .setSitePolicy: FeatureLevel.sites
         }
     }
 }

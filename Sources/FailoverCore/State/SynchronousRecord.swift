@@ -38,6 +38,8 @@ package struct SynchronousRecord: Sendable, Codable, Hashable {
     /// `off` while waiting was turned on and no set that a commit waits for is settled yet: what `mode` promises does not hold
     /// yet (D17). nil: `mode` is in force.
     package var modeUntilSettled: SynchronousMode?
+    /// true: a restore or a recovery has turned the mode off, and the first replica turns it on again. nil otherwise.
+    package var isInterrupted: Bool?
     package init() {}
 
     /// The mode whose promise holds now. A failover obeys this one (SE6, D19).
@@ -58,6 +60,7 @@ package struct SynchronousRecord: Sendable, Codable, Hashable {
     /// With nobody to wait for, a mode that was ordered is degraded from the start, and only a proof promotes (D19).
     mutating func turn(_ new: SynchronousMode, waitingFor required: Int) {
         if new == .off { modeUntilSettled = nil } else if mode == .off, required > 0 { modeUntilSettled = .off }
+        if new != .off { isInterrupted = nil }
         mode = new
     }
 

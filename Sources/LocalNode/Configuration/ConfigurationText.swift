@@ -46,6 +46,8 @@ package struct ConfigurationText: Sendable {
 
     /// Makes another machine's configuration that of `node`, without what applied only to that machine.
     package mutating func adapt(toNode node: String, address: String, path: String, keepsTags: Bool = false) {
+        // Safety: with a wrong site, commits would seem to leave the primary's.
+        if !keepsTags || self["node.address"] != address { self["node.site"] = nil }
         if let former = self["node.address"] { replaceBindAddress(former, with: address) }
         if !keepsTags { removeKeys(startingWith: "node.tags.") }
         // The target of an earlier point-in-time recovery must not limit the next one.

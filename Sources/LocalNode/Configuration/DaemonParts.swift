@@ -160,6 +160,8 @@ extension NodeConfiguration {
         p.initialParameters = postgresql?.initialParameters ?? [:]
         p.localParameters = postgresql?.localParameters ?? [:]
         p.tags = node.tags
+        p.site = node.site
+        p.sites = sites
         p.standbyUpstream = standbyCluster.map { StandbyUpstream(host: $0.host.text, port: $0.port.number, slot: $0.slot) }
         switch failover.onPostmasterCrash {
         case .auto: p.onPostmasterCrash = .auto

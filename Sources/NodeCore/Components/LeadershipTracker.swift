@@ -48,15 +48,16 @@ struct LeadershipTracker: Sendable {
         lastContact.map { now.since($0) > .milliseconds(leases.waitMilliseconds) } ?? true
     }
 
-    /// RA17: the caught-up voter to which a leader on the primary's node hands over.
+    /// RA17: the caught-up voter to which a leader on the primary's node or in its site hands over.
     func successorAwayFromPrimary(state: ClusterState, raft: RaftNode, reports: [NodeName: TimedReport], now: ClockStamp) -> ServerID? {
         guard state.operation == nil, state.hold == nil, hasLed(for: .seconds(10), now: now), mayTransfer(cooldown: .seconds(60), now: now)
         else { return nil }
-        let fit = raft.progress.sorted { $0.key < $1.key }.first { server, progress in
-            !progress.isLearner && progress.ticksSinceContact < 50 && progress.matchIndex == raft.lastIndex
+        let placement: LeaderPlacement = LeaderPlacement(state: state, voters: Array(raft.membership.voters))
+        return placement.successors(of: MemberID(rawValue: raft.id.rawValue)).first { server in
+            guard let progress = raft.progress[server] else { return false }
+            return !progress.isLearner && progress.ticksSinceContact < 50 && progress.matchIndex == raft.lastIndex
                 && state.node(MemberID(rawValue: server.rawValue)).flatMap { reports[$0.name] }
                     .map { now.since($0.at) < .seconds(1) } ?? false
         }
-        return fit?.key
     }
 }

@@ -23,7 +23,7 @@ package struct PrimaryAdvisor: Sendable {
     }
 
     package var hints: [RecoveryHint] {
-        [manualUpgrade ?? acceptance ?? vetoedUpgrade ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData
+        [manualUpgrade ?? acceptance ?? vetoedUpgrade ?? manualSite ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData
     }
 
     private var manualUpgrade: RecoveryHint? {
@@ -44,6 +44,18 @@ package struct PrimaryAdvisor: Sendable {
             problem: "clients wait for a primary of PostgreSQL \(version); \(veto.detail)",
             condition: "after correcting or removing hooks.\(hook)",
             steps: state.dataNodes.filter { $0.standing == .ready }.map { .init(on: $0.name, run: "pgbastion config reload") })
+    }
+
+    /// SE15: the primary is silent, and only nodes of a manual site are left to take over.
+    private var manualSite: RecoveryHint? {
+        guard let primary = state.primary, reports[primary.node] == nil, state.operation?.isAutomatic != false,
+            !state.possibleSuccessors(of: primary.node).contains(where: { reports[$0.name] != nil }),
+            let node = newest.flatMap({ state.nodes[$0] }), let site = node.site, state.sitePlacement.needsOperator(for: node),
+            !node.tags.nofailover
+        else { return nil }
+        return RecoveryHint(
+            problem: "the primary \(primary.node) does not answer, and site \(site) takes over only when an operator asks for it",
+            condition: "if the primary cannot be brought back", steps: [.init(on: self.node, run: "pgbastion failover \(node.name)")])
     }
 
     private var openUpgrade: RecoveryHint? {

@@ -13,7 +13,8 @@ struct ReinitializationPlanner: RequestPlanner {
         guard let record = state.nodes[node] else { return .refuse(notFound(node)) }
         if let from, state.nodes[from] == nil { return .refuse(notFound(from)) }
         observed.changeChecks.reviewReinitialization(&review, node: observed.factCollector.facts(of: record))
-        let source = from ?? state.primary.map { state.cloneSource(for: node, under: $0.node, observed.fresh) }
+        let sources = state.primary.map { CloneSources(for: node, site: record.site, under: $0.node, state: state, report: observed.fresh) }
+        let source = from ?? sources?.best
         review.steps = [
             "take \(node) out of routing and stop its server",
             "replace its data by method \(method.rawValue) from \(source?.rawValue ?? "the other cluster")",

@@ -37,6 +37,8 @@ struct ClusterViewBuilder {
         let routing = routingView
         let collector = FactCollector(observed: observed, now: now)
         v.nodes = state.sortedNodes.map { nodeView($0, assessment: collector.assessment(of: $0), routing, now) }
+        v.sitePolicy = state.sitePolicy
+        if Set(v.nodes.compactMap(\.site)).count > 1 { v.siteLosses = SiteForecast.losses(facts: collector.facts) }
         v.primary = state.primary.map { primaryView($0, now) }
         v.paused = state.paused.map {
             PauseView(
@@ -154,7 +156,9 @@ struct ClusterViewBuilder {
         // The file counts too: the cluster may not have taken its value yet.
         let wanted: Int = max(state.synchronous.wanted, observed.settings.synchronousNodeCount ?? 1)
         s.wanted = wanted > 1 ? wanted : nil
-        s.degraded = state.synchronous.degraded || (state.synchronous.mode != .off && s.required < wanted)
+        let isWeaker: Bool = s.required < wanted || state.synchronous.rules.contains(where: state.sitePlacement.lacksRemoteConfirmation)
+        s.degraded = state.synchronous.degraded || (state.synchronous.mode != .off && isWeaker)
+        s.unsettledRules = state.synchronous.isSettled ? nil : state.synchronous.rules.dropLast().map(\.facts)
         s.namedStandbys = observed.settings.namesStandbys ? state.synchronous.alwaysConfirming : nil
         return s
     }
@@ -164,6 +168,7 @@ struct ClusterViewBuilder {
         v.standing = node.standing.rawValue
         v.standingReason = node.standingReason.isEmpty ? nil : node.standingReason
         if node.kind == .witness { v.role = .witness }
+        v.site = observed.site(of: node)
         v.assessment = assessment
         v.drained = node.drained
         v.fenceMethod = node.fence?.method?.rawValue
