@@ -14,7 +14,7 @@ enum PatroniConfiguration {
     /// The top-level keys that Patroni reads in a file.
     private static let sections: Set<String> = stores.union([
         "scope", "name", "namespace", "log", "restapi", "ctl", "bootstrap", "postgresql", "tags", "watchdog", "citus", "thread_pool_size",
-        "thread_stack_size",
+        "thread_stack_size", "site",
     ])
 
     /// - Parameter path: nil if only variables configure it.
@@ -91,7 +91,7 @@ enum PatroniConfiguration {
         guard name.hasPrefix("PATRONI_") else { return nil }
         let parts: [String] = name.dropFirst(8).lowercased().split(separator: "_", maxSplits: 1).map(String.init)
         guard let section = parts.first else { return nil }
-        guard parts.count == 2 else { return ["name", "scope", "namespace"].contains(section) ? parts : nil }
+        guard parts.count == 2 else { return ["name", "scope", "namespace", "site"].contains(section) ? parts : nil }
         if ["superuser", "replication", "rewind"].contains(section) { return ["postgresql", "authentication"] + parts }
         if section == "restapi", ["username", "password"].contains(parts[1]) { return [section, "authentication", parts[1]] }
         return stores.contains(section) || ["postgresql", "restapi", "ctl", "log", "citus"].contains(section) ? parts : nil

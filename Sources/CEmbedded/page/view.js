@@ -31,6 +31,11 @@ function render() {
 }
 const title = text => text.charAt(0).toUpperCase() + text.slice(1);
 
+function lossWords(site) {
+  const failover = { not_needed: 'writes continue', impossible: 'no data is left' }[site.failover] || site.failover + ' failover';
+  return [!site.keeps_quorum ? 'no quorum' : site.blocks_commits ? 'commits block' : failover, site.commits_at_risk && 'commits at risk'].filter(Boolean).join(', ');
+}
+
 function cards(s, serving) {
   const card = (name, value, note, mood) => make('div', { class: 'card ' + (mood || ''), 'data-card': name },
     make('h2', {}, name), make('div', { class: 'value' }, ...[].concat(value)), make('div', { class: 'note' }, note));
@@ -46,6 +51,7 @@ function cards(s, serving) {
       sync.mode === 'off' ? 'synchronous mode off' : 'mode ' + sync.mode + (sync.members.length ? ': ' + sync.members.join(', ') : ''), sync.degraded ? 'warn' : ''),
     card('Automatic failover', s.paused.active ? 'paused' : 'on',
       s.paused.active ? [s.paused.reason, s.paused.by, s.paused.until && 'until ' + clock(s.paused.until)].filter(Boolean).join(' · ') : 'a failed primary is replaced', s.paused.active ? 'warn' : ''),
+    ...(s.sites || []).map(site => card('If ' + site.name + ' is lost', lossWords(site), site.advice.join(' · '), site.advice.length ? 'warn' : '')),
     s.vip.address || s.vip.owner ? card('Virtual IP', s.vip.owner || 'no owner', [s.vip.address, s.vip.owner_reason].filter(Boolean).join(' · '), s.vip.owner ? '' : 'warn') : '');
 }
 
@@ -123,7 +129,7 @@ function nodeBox(svg, node, x, y, box, s) {
   group.append(draw('rect', { class: 'box ' + (node.role === 'primary' ? 'primary' : ill === 'ill' ? 'ill' : ''), x, y, width: box.w, height: box.h, rx: 12 }),
     draw('rect', { class: 'stripe ' + ill, x: x + 12, y: y + 14, width: 6, height: box.h - 28, rx: 3 }),
     text(x + 30, y + 28, node.name, 'name'), text(x + 30, y + 48, roleWord(node), 'small'),
-    text(x + 30, y + 67, node.host + (node.postgres_port ? ':' + node.postgres_port : ''), 'small'));
+    text(x + 30, y + 67, (node.site ? node.site + ' · ' : '') + node.host + (node.postgres_port ? ':' + node.postgres_port : ''), 'small'));
   const tags = [node.vip && 'VIP', node.sync === 'quorum' || node.sync === 'sync' ? 'SYNC' : null].filter(Boolean);
   // Draws a badge that ends at `right`, and returns where the next one ends.
   const badge = (tag, right, top) => {
@@ -146,7 +152,7 @@ function nodes(s) {
   const names = ['Node', 'Role', 'State', 'Lag', 'Replay delay', 'Timeline', 'Raft', 'Sessions', 'In rotation', 'Seen'];
   const numbers = ['Lag', 'Replay delay', 'Timeline', 'Sessions', 'Seen'];
   const kinds = { primary: '', replica: 'plain', witness: 'plain', unknown: 'warn' };
-  const body = s.nodes.map(node => make('tr', { 'data-node': node.name }, make('th', { scope: 'row' }, node.name),
+  const body = s.nodes.map(node => make('tr', { 'data-node': node.name }, make('th', { scope: 'row' }, node.name, node.site ? make('div', { class: 'soft' }, node.site) : null),
     make('td', {}, make('span', { class: 'badge ' + (kinds[node.role] ?? 'plain') }, node.role), tagWords(node)),
     make('td', {}, make('span', { class: 'badge ' + ({ '': awayWord(node) ? 'warn' : 'good', busy: 'warn', ill: 'bad' })[mood(node)] }, node.state.replace('_', ' ') + awayWord(node))),
     make('td', { class: 'number' }, bytes(node.lag_bytes)), make('td', { class: 'number' }, age(node.lag_seconds)),

@@ -57,8 +57,9 @@ struct Probe: Sendable {
         return isLeader || (cluster.own?.streaming == true && isWithinLag(maximumLag ?? cluster.view.settings.maxLagBytes))
     }
 
-    /// Every `?tag_NAME=VALUE` names a tag of this node. A built-in tag also matches its default.
+    /// `?site=NAME` names this node's site, and every `?tag_NAME=VALUE` one of its tags. A built-in tag also matches its default.
     var matchesTags: Bool {
+        if let site = target.value("site"), site != cluster.own?.site { return false }
         guard cluster.isCompatible else { return true }
         let tags: NodeTagValues? = cluster.own?.tags?.unusual
         return target.query.filter { $0.name.hasPrefix("tag_") }.allSatisfy { item in

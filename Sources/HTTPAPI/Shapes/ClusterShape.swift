@@ -33,6 +33,7 @@ struct ClusterShape: Codable, Sendable {
         @Nullable var lag: UntypedValue?
         /// What is not as usual; absent when everything is.
         var tags: [String: UntypedValue]?
+        var site: String?
         var pendingRestart: Bool?
         var scheduledRestart: ScheduledRestart?
 
@@ -47,6 +48,7 @@ struct ClusterShape: Codable, Sendable {
             timeline = node.timeline
             lag = node.name == primary?.name ? nil : node.lagBytes.map { UntypedValue(value: .integer($0)) }
             tags = cluster.tags(of: node)
+            site = node.site
             pendingRestart = node.pendingRestart ? true : nil
             scheduledRestart = cluster.scheduledRestart(of: node)
             guard cluster.isCompatible else { return }

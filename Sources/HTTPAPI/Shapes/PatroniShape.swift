@@ -42,6 +42,8 @@ struct PatroniShape: Codable, Sendable {
     var pgbastion: Product
     /// What is not as usual; absent when everything is.
     var tags: [String: UntypedValue]?
+    /// `node.site`; absent without one.
+    var site: String?
     /// Like the next four, absent unless it applies: Patroni's clients test for the key.
     var replicationState: String?
     var syncStandby: Bool?
@@ -74,6 +76,7 @@ struct PatroniShape: Codable, Sendable {
         clusterUnlocked = view.primary?.phase != "serving"
         pause = view.paused != nil
         tags = own.flatMap(cluster.tags)
+        site = own?.site
         patroni = Software(version: view.version, scope: view.clusterName, name: view.node)
         pgbastion = Product(version: view.version)
         replicationState = own.flatMap(cluster.replicationState)

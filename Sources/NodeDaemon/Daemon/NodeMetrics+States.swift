@@ -11,6 +11,7 @@ extension NodeMetrics {
         setRaft(view.raft)
         setServer(view)
         setChanges(view)
+        setSites(view)
         setReplicas(view)
         setBackends(view, proxy)
         setBackups(BackupStanding(view))
@@ -43,6 +44,17 @@ extension NodeMetrics {
         registry.gauge("postgres_settings_differing").set(Double(mine.map(view.settingsDifferences)?.count(where: \.changesBehavior) ?? 0))
         registry.gauge("postgres_is_primary").set(mine?.role == .primary && leaseSeconds > 0)
         registry.gauge("primary_lease_remaining_seconds").set(leaseSeconds)
+    }
+
+    private func setSites(_ view: ClusterView) {
+        registry.replaceGauges("node_site", with: view.node(named: view.node)?.site.map { [[$0]: 1] } ?? [:])
+        func set(_ name: String, holds: (SiteLoss) -> Bool) {
+            let losses: [SiteLoss] = view.siteLosses ?? []
+            registry.replaceGauges(name, with: Dictionary(uniqueKeysWithValues: losses.map { ([$0.name], holds($0) ? 1 : 0) }))
+        }
+        set("site_loss_keeps_quorum", holds: \.keepsQuorum)
+        set("site_loss_keeps_commits") { !$0.commitsAtRisk }
+        set("site_loss_keeps_writes", holds: \.keepsWrites)
     }
 
     private func setChanges(_ view: ClusterView) {

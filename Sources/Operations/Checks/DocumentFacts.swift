@@ -20,7 +20,15 @@ package struct DocumentFacts {
                 isAutomatic: active.isTrue("automatic"))
         }
         facts.hasRestartHold = state.isTrue("restart_hold.active")
-        if state.string("synchronous.mode") == "strict" { facts.strictReplicaCount = Int(state.find("synchronous.required")?.integer ?? 0) }
+        facts.isPaused = state.isTrue("paused.active")
+        facts.synchronousMode = state.string("synchronous.mode") ?? "off"
+        facts.synchronousCount = Int(state.find("synchronous.wanted")?.integer ?? 1)
+        let unsettled: [StatePlace] = state.list("synchronous.unsettled_rules") ?? []
+        facts.rules = unsettled.compactMap { rule(at: $0, primary: $0.string("primary")) }
+        if let present = state.find("synchronous").flatMap({ rule(at: StatePlace($0), primary: state.string("primary.name")) }) {
+            facts.rules.append(present)
+        }
+        facts.sitePolicy = sitePolicy
         facts.upstream = state.isTrue("standby.active") ? "another cluster" : nil
         return facts
     }
@@ -34,8 +42,11 @@ package struct DocumentFacts {
         facts.isInContact = node.isTrue("raft.reachable") || node.isTrue("reachable")
         facts.isStreaming = node.isTrue("streaming")
         facts.isTaggedNostream = node.isTrue("tags.nostream")
-        let source: String? = node.string("tags.replicatefrom")
-        facts.mayBeSynchronous = !node.isTrue("tags.nosync") && (source == nil || source == state.string("primary.name"))
+        facts.site = node.string("site")
+        facts.isTaggedNosync = node.isTrue("tags.nosync")
+        facts.taggedUpstream = node.string("tags.replicatefrom").flatMap { NodeName($0) }
+        facts.failoverPriority = Int(node.find("tags.failover_priority")?.integer ?? 1)
+        facts.position = node.string("lsn").flatMap { LSN($0) }
         facts.lagBytes = node.find("lag_bytes")?.integer.flatMap { UInt64(exactly: $0) } ?? 0
         facts.isReplayPaused = node.isTrue("replay_paused")
         facts.longestTransactionSeconds = node.find("longest_transaction_seconds")?.decimal ?? 0
@@ -43,6 +54,24 @@ package struct DocumentFacts {
         facts.job = operations.first { isJob($0) && $0.string("to") == name.rawValue }.map { ($0.string("id") ?? "", $0.name) }
         return facts
     }
+
+    private func rule(at place: StatePlace, primary: String?) -> ClusterFacts.Rule? {
+        guard let primary = primary.flatMap({ NodeName($0) }) else { return nil }
+        return ClusterFacts.Rule(
+            primary: primary, required: Int(place.find("required")?.integer ?? 0),
+            members: texts(place.find("members")).compactMap { NodeName($0) })
+    }
+
+    private var sitePolicy: SitePolicy {
+        var policy = SitePolicy()
+        policy.synchronous = state.string("site_policy.synchronous").flatMap(SitePolicy.Synchronous.init) ?? .any
+        policy.ranking = texts(state.find("site_policy.ranking"))
+        policy.manual = texts(state.find("site_policy.manual"))
+        policy.cascade = state.isTrue("site_policy.cascade")
+        return policy
+    }
+
+    private func texts(_ list: JSONValue?) -> [String] { list?.elements?.compactMap(\.string) ?? [] }
 
     private var operations: [StatePlace] { state.list("operations.active") ?? [] }
 

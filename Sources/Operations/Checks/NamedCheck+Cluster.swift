@@ -56,7 +56,9 @@ extension NamedCheck {
         NamedCheck("synchronous.not_degraded", "commits wait for as many replicas as configured") { asked in
             let mode = asked.state.string("synchronous.mode") ?? "-"
             let required: Int64 = asked.state.find("synchronous.required")?.integer ?? 0
-            let shortage: String = required > 0 ? "commits wait for fewer replicas than configured" : "commits do not wait for a replica"
+            let isLocal: Bool = required >= asked.state.find("synchronous.wanted")?.integer ?? 1 && asked.state.find("site_policy") != nil
+            let fewer: String = isLocal ? "commits do not wait for another site" : "commits wait for fewer replicas than configured"
+            let shortage: String = required > 0 ? fewer : "commits do not wait for a replica"
             return try asked.state.must(
                 "synchronous.degraded", be: false, mode == "off" ? "synchronous replication is off" : nil,
                 or: "synchronous replication (\(mode)) is degraded: \(shortage)")

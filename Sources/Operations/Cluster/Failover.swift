@@ -5,6 +5,7 @@ package enum FailoverOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var node: NodeName?
         package var to: NodeName?
+        package var site: String?
         package var allowDataLoss: SizeValue?
         package var allowUnknownLoss: Bool?
         package init(to: NodeName?, allowDataLoss: SizeValue? = nil) {
@@ -23,6 +24,7 @@ package enum FailoverOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the new primary", position: 0, example: "node2"),
             ParameterDefinition(name: "to", kind: .nodeName, help: "the new primary", example: "node2"),
+            RoleChangeOutput.siteParameter,
             ParameterDefinition(
                 name: "allow_data_loss", kind: .size, help: "maximum amount of WAL that may be lost (destructive)",
                 example: "1MiB", raisesRiskTo: .destructive),
@@ -38,7 +40,8 @@ package enum FailoverOperation: CatalogueOperation {
     package static func perform(
         _ input: Input, in context: OperationContext
     ) async throws(BastionError) -> RoleChangeOutput {
-        let target = try RoleChangeOutput.target(input.node, input.to)
+        let view = await context.gateway.view()
+        let target = try RoleChangeOutput.target(node: input.node, to: input.to, site: input.site, in: view)
         guard input.allowUnknownLoss != true || (target != nil && input.allowDataLoss == nil) else {
             throw BastionError(
                 .usage, "--allow-unknown-loss needs a node, and excludes --allow-data-loss",
@@ -46,7 +49,10 @@ package enum FailoverOperation: CatalogueOperation {
         }
         let allowed = input.allowUnknownLoss == true ? UInt64.max : input.allowDataLoss?.bytes
         let request = ClusterRequest.failover(to: target, allowDataLossBytes: allowed)
-        let old = await context.gateway.view().primary?.name
+        let old = view.primary?.name
+        if view.primary?.phase == "serving", let unchanged = RoleChangeOutput(site: input.site, target: target, primary: old) {
+            return unchanged
+        }
         return try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
     }
 }

@@ -92,6 +92,22 @@ extension RoleChangeOutput {
         return RoleChangeOutput(finished)
     }
 
+    static let siteParameter: ParameterDefinition = ParameterDefinition(
+        name: "site", kind: .text, help: "the site of the new primary; its best replica is chosen now", example: "west")
+
+    /// The node that NODE, `--to` or `--site` asks for; nil leaves the choice to the Raft leader.
+    static func target(node: NodeName?, to: NodeName?, site: String?, in view: ClusterView) throws(BastionError) -> NodeName? {
+        guard let site else { return try target(node, to) }
+        guard node == nil, to == nil else { throw BastionError(.usage, "--site and a node cannot be combined", hint: "give one of them") }
+        return try ChangeChecks(facts: DocumentFacts(document: view.stateDocument).facts).target(inSite: site)
+    }
+
+    /// The answer if `--site` has found the primary itself.
+    init?(site: String?, target: NodeName?, primary: NodeName?) {
+        guard let site, let primary, target == primary else { return nil }
+        self.init(ClusterReply(alreadySo: true, summary: "the primary \(primary) is already in site \(site)"), from: primary, to: primary)
+    }
+
     /// NODE and `--to` name the same node when both are given.
     static func target(_ node: NodeName?, _ to: NodeName?) throws(BastionError) -> NodeName? {
         guard let node, let to, node != to else { return node ?? to }

@@ -91,6 +91,8 @@ package struct StatusOutput: OperationOutput {
         package var changing: Bool?
         /// `synchronous.node_count`; absent while it is 1.
         package var wanted: Int?
+        /// `synchronous.site`; absent while it is `any`.
+        package var site: SitePolicy.Synchronous?
     }
 
     package var cluster: Cluster
@@ -101,6 +103,8 @@ package struct StatusOutput: OperationOutput {
     package var nodes: [NodeRow]
     package var vip: Address
     package var synchronous: Synchronous
+    /// What the loss of each site would mean now; absent unless the nodes are in several sites.
+    package var sites: [SiteLoss]?
     @Nullable package var operation: OperationRow?
     /// Changes that begin later; null when there are none.
     @Nullable package var planned: [PlanRow]? = nil
@@ -141,7 +145,9 @@ package struct StatusOutput: OperationOutput {
             address: view.virtualAddress.map { String($0.address.prefix { $0 != "/" }) })
         synchronous = Synchronous(
             mode: view.synchronous.mode, degraded: view.synchronous.degraded, required: view.synchronous.required,
-            members: view.synchronous.members, changing: view.synchronous.isChanging, wanted: view.synchronous.wanted)
+            members: view.synchronous.members, changing: view.synchronous.isChanging, wanted: view.synchronous.wanted,
+            site: view.sitePolicy.flatMap { $0.synchronous == .any ? nil : $0.synchronous })
+        sites = view.siteLosses
         operation = view.operation.map(OperationRow.init)
         let open = view.planRows.filter { $0.endedAt == nil }
         planned = open.isEmpty ? nil : open
@@ -224,6 +230,7 @@ extension StatusOutput {
         // What keeps a single server from running or following, in its own words.
         lines += findings.filter { finding in nodes.contains { finding.hasPrefix($0.name + ": ") } }
         lines += dataProtection?.statusLines ?? []
+        lines += sites.map { SiteTable(losses: $0).lines } ?? []
         lines += (hints ?? []).flatMap(\.lines)
         return lines.joined(separator: "\n")
     }
@@ -240,6 +247,7 @@ extension StatusOutput {
             synchronous.mode == "off"
             ? "sync off"
             : "sync \(synchronous.mode) \(synchronous.required) of \(synchronous.members.count)"
+                + (synchronous.site.map { " \($0.rawValue)" } ?? "")
                 + (synchronous.degraded ? " DEGRADED" + (synchronous.wanted.map { " (\($0) wanted)" } ?? "") : "")
         let follows = standbyOf.map { of in
             "standby of \(of), \(standby.lagBytes.map { "lag \(SizeValue(bytes: $0))" } ?? "lag unknown")"
@@ -257,6 +265,8 @@ extension StatusOutput {
                 "NODE", "ROLE", "STATE", "LAG", "TL", "RAFT", "VERSION", "SEEN", "HOST", "LSN", "SYNC", "ROTATION",
                 "PROMOTABLE")
         }
+        let hasSites = nodes.contains { $0.site != nil }
+        if hasSites { table.addColumn("SITE") }
         let hasTags = nodes.contains { $0.tags != nil }
         if hasTags { table.addColumn("TAGS") }
         for node in nodes {
@@ -270,6 +280,7 @@ extension StatusOutput {
                     node.promotable ? "yes" : node.promotableReason ?? "no",
                 ]
             }
+            if hasSites { cells.append(node.site.orDash) }
             if hasTags { cells.append(node.tags?.text ?? "") }
             if node.vip { cells.append("VIP" + (vip.address.map { " \($0)" } ?? "")) }
             table.add(cells)

@@ -5,6 +5,7 @@ package enum SwitchoverOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var node: NodeName?
         package var to: NodeName?
+        package var site: String?
         package var maxLag: SizeValue?
         package var maxTransaction: DurationValue?
         package var at: String?
@@ -26,6 +27,7 @@ package enum SwitchoverOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "node", kind: .nodeName, help: "the new primary", position: 0, example: "node2"),
             ParameterDefinition(name: "to", kind: .nodeName, help: "the new primary", example: "node2"),
+            RoleChangeOutput.siteParameter,
             ParameterDefinition(
                 name: "max_lag", kind: .size, help: "refuse when the target is further behind", defaultText: "10MiB"),
             ParameterDefinition(
@@ -48,11 +50,12 @@ package enum SwitchoverOperation: CatalogueOperation {
     package static func perform(
         _ input: Input, in context: OperationContext
     ) async throws(BastionError) -> RoleChangeOutput {
-        let target = try RoleChangeOutput.target(input.node, input.to)
+        let view = await context.gateway.view()
+        let target = try RoleChangeOutput.target(node: input.node, to: input.to, site: input.site, in: view)
         let request = ClusterRequest.switchover(
             to: target, maxLagBytes: input.maxLag?.bytes, maxTransactionSeconds: input.maxTransaction?.seconds)
-        let view = await context.gateway.view()
         let old = view.primary?.name
+        if let unchanged = RoleChangeOutput(site: input.site, target: target, primary: old) { return unchanged }
         if let at = input.at {
             let action = PlannedChange.Action.switchover(
                 to: target, maxLagBytes: input.maxLag?.bytes, maxTransactionSeconds: input.maxTransaction?.seconds)

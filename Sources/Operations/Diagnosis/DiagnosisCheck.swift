@@ -123,8 +123,8 @@ extension DiagnosisCheck {
     /// Every check, category by category.
     package static let all: [DiagnosisCheck] =
         [
-            local, config, network, raft, cluster, successors, postgres, ReadinessChecks.all, replication, upstreams, vip, backup,
-            DataProtectionChecks.backups, security, AccessChecks.all, systemd, upgrade,
+            local, config, network, raft, cluster, successors, SiteChecks.all, postgres, ReadinessChecks.all, replication, upstreams, vip,
+            backup, DataProtectionChecks.backups, security, AccessChecks.all, systemd, upgrade,
         ].flatMap { $0 }
 
     /// One check judged on one subject; what its need lacks skips it.

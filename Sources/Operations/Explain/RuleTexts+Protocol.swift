@@ -31,7 +31,7 @@ extension RuleTable {
         RA14 at startup, entries after the snapshot are applied only once a Raft leader confirms them
         RA15 a new commit index is sent immediately
         RA16 after a split vote a candidate retries after a random delay
-        RA17 a Raft leader that is on the primary's node, or cannot reach it, transfers leadership to a more suitable voter
+        RA17 a Raft leader that is on the primary's node or in its site, or cannot reach it, transfers leadership to a more suitable voter
         RA18 a Raft leader with a stalled disk transfers leadership; one whose process was paused decides nothing for one lease
         RA19 every handshake carries the cluster id and member id; other clusters and removed members are rejected
         RA20 an entry that this version cannot read is never applied
@@ -105,6 +105,10 @@ extension RuleTable {
         SE11 every failover records its evidence: responses, unresponsive nodes, WAL positions and possible loss
         SE12 data with less WAL than it is known to have had was reverted: it proves nothing and is not promoted automatically
         SE13 a replica whose collations, extensions or files differ from the primary's gets no reads; only an operator promotes it
+        SE14 synchronous.site decides whether commits wait for replicas outside or inside the primary's site; others only fill the set up
+        SE15 among nodes proven lossless, the primary's site comes first, then sites.ranking; a site in sites.manual needs an operator
+        SE16 clones, the replica port and, with sites.cascade, replication prefer a replica of the node's own site
+        SE17 what the loss of a site would mean is predicted from the voters, the acknowledgement rules and the candidates outside it
         SW1 a switchover waits no longer for the archiver than for a slow session
         SW2 undoing a switchover ends with the old primary writable under its lease
         SW3 a new Raft leader resumes a switchover from the committed phase

@@ -15,7 +15,8 @@ extension StateDocument {
         primary = Primary(view)
         synchronous = Synchronous(
             mode: view.synchronous.mode, degraded: view.synchronous.degraded, required: view.synchronous.required,
-            members: view.synchronous.members)
+            members: view.synchronous.members, wanted: view.synchronous.wanted, unsettledRules: view.synchronous.unsettledRules)
+        sitePolicy = view.sitePolicy ?? (view.nodes.contains { $0.site != nil } ? SitePolicy() : nil)
         nodes = view.nodes.map { StateNode($0, in: view) }
         vip = Address(view)
         splitBrain = view.splitBrain
@@ -86,7 +87,7 @@ extension StateDocument.Primary {
             since: view.history.last { $0.timeline == primary?.timeline }?.at, timeline: primary?.timeline,
             lsn: primary?.lsn ?? node?.lsn, systemIdentifier: view.systemIdentifier.map { "\($0)" },
             leaseHolder: primary.flatMap { $0.phase == "ended" ? nil : $0.name },
-            leaseRemainingSeconds: primary?.leaseRemainingSeconds)
+            leaseRemainingSeconds: primary?.leaseRemainingSeconds, site: node?.site)
     }
 }
 
@@ -127,6 +128,7 @@ extension StateNode {
         let streams = node.streaming == true
         name = node.name
         address = node.host
+        site = node.site
         role = node.role
         state = node.state
         healthy = node.healthy

@@ -46,12 +46,18 @@ package struct StateDocument: Codable, Sendable {
         @Nullable package var systemIdentifier: String? = nil
         @Nullable package var leaseHolder: NodeName? = nil
         @Nullable package var leaseRemainingSeconds: Double? = nil
+        /// Absent without one.
+        package var site: String?
     }
     package struct Synchronous: Codable, Sendable {
         package var mode: String
         package var degraded: Bool
         package var required: Int
         package var members: [NodeName]
+        /// `synchronous.node_count`; absent while it is 1.
+        package var wanted: Int?
+        /// The rules that still count while the set changes; absent otherwise.
+        package var unsettledRules: [ClusterFacts.Rule]?
     }
     package struct Address: Codable, Sendable {
         @Nullable package var address: String? = nil
@@ -132,6 +138,8 @@ package struct StateDocument: Codable, Sendable {
     package var versions: Versions
     package var config: Configuration
     package var standby: Standby
+    /// Absent while no node has a site.
+    package var sitePolicy: SitePolicy?
     /// Filled in for runbooks that run without a daemon; null otherwise.
     @Nullable package var local: LocalState? = nil
 }
@@ -188,6 +196,8 @@ package struct StateNode: Codable, Sendable {
     }
     package var name: NodeName
     package var address: String
+    /// Absent without one.
+    package var site: String?
     package var role: NodeRole
     package var state: String
     package var healthy: Bool

@@ -43,6 +43,8 @@ package struct NodeRow: Codable, Sendable, Hashable {
     package var readinessProblems: [String]?
     /// What a data node waits for while it neither serves as the primary nor follows; nil otherwise, and while it is unreachable.
     package var waitsFor: String?
+    /// `node.site`; absent without one.
+    package var site: String?
 
     /// A clone, rewind or restore, under way or the last one.
     package struct JobRow: Codable, Sendable, Hashable {
@@ -77,6 +79,7 @@ extension NodeRow {
         job.method = node.job.method
         job.failedMethods = node.job.failedMethods
         tags = node.tags?.unusual
+        site = node.site
         readinessProblems = node.readinessProblems
         waitsFor = node.state == "unreachable" ? nil : node.job.waitsFor
     }
@@ -131,6 +134,7 @@ extension NodeRow {
         var table = TextTable("FIELD", "VALUE")
         table.add("name", name)
         table.add("host", host + (postgresPort.map { " (postgresql port \($0))" } ?? ""))
+        if let site { table.add("site", site) }
         table.add("role", role.rawValue)
         table.add("state", stateText)
         if let waitsFor { table.add("waits for", waitsFor) }

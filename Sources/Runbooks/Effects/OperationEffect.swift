@@ -31,8 +31,8 @@ package struct OperationEffect: Sendable {
     private static let all = Dictionary((roles + members + nodes + offline).map { ($0.operation, $0) }) { first, _ in first }
 
     private static let roles = [
-        OperationEffect("switchover", isSo: { state, call in state.isPrimary(call.target) }),
-        OperationEffect("failover", isSo: { state, call in state.isPrimary(call.target) }),
+        OperationEffect("switchover", isSo: { state, call in state.hasPrimary(askedFor: call) }),
+        OperationEffect("failover", isSo: { state, call in state.hasPrimary(askedFor: call) }),
         OperationEffect("standby.promote", isSo: { state, _ in state.isFalse("standby.active") }),
         OperationEffect("pause", isSo: { state, _ in state.isTrue("paused.active") }, undo: { $0.other("resume") }),
         OperationEffect(
@@ -96,6 +96,11 @@ package struct OperationEffect: Sendable {
 }
 
 extension StatePlace {
+    fileprivate func hasPrimary(askedFor call: OperationInvocation) -> Bool {
+        guard let site = call.text("site"), call.target == nil else { return isPrimary(call.target) }
+        return node(string("primary.name"))?.string("site") == site && isPrimary(string("primary.name"))
+    }
+
     fileprivate func isPrimary(_ name: String?) -> Bool {
         name != nil && string("primary.name") == name && isTrue("primary.accepting_writes") && isFalse("split_brain")
     }

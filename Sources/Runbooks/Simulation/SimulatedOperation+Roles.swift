@@ -8,9 +8,9 @@ extension SimulatedOperation {
             "switchover",
             checks: { review, leader, call in
                 guard call.arguments.unknownReasonInside == nil else { return }
-                let best = leader.switchoverCandidates.min { $0.lagBytes < $1.lagBytes }
+                guard let target = call.target(review: &review, leader: leader) else { return }
                 leader.reviewSwitchover(
-                    &review, target: call.target.flatMap { NodeName($0) } ?? best?.name,
+                    &review, target: target ?? leader.switchoverCandidates.min { $0.lagBytes < $1.lagBytes }?.name,
                     maxLagBytes: call.arguments["max_lag"].flatMap { SizeValue($0.plainText) }?.bytes,
                     maxTransactionSeconds: call.arguments["max_transaction"].flatMap { $0.decimal ?? DurationValue($0.plainText)?.seconds })
             }
@@ -21,6 +21,7 @@ extension SimulatedOperation {
             state.followAll(target)
             if let old { state.follow(old, target) }
             state["split_brain"] = .bool(false)
+            state.refreshSites()
             state.refreshMembership()
             return state.roleChange(from: old, to: target)
         },
@@ -29,7 +30,8 @@ extension SimulatedOperation {
             checks: { review, leader, call in
                 guard call.arguments.unknownReasonInside == nil else { return }
                 let acceptsAnyLoss = call.flag("allow_unknown_loss")
-                leader.reviewFailover(&review, target: call.target.flatMap { NodeName($0) }, acceptsUnverifiedData: acceptsAnyLoss)
+                guard let target = call.target(review: &review, leader: leader) else { return }
+                leader.reviewFailover(&review, target: target, acceptsUnverifiedData: acceptsAnyLoss)
             }
         ) { state, call throws(BastionError) in
             let old = state.primary
@@ -37,6 +39,7 @@ extension SimulatedOperation {
             state.promote(target)
             if let old, old != target { state.fenceNode(old) }
             state.followAll(target)
+            state.refreshSites()
             state.refreshMembership()
             return state.roleChange(from: old, to: target)
         },
@@ -86,14 +89,49 @@ extension SimulatedOperation {
     ]
 }
 
+extension OperationInvocation {
+    /// The node that is asked for, by name or by site, if any. The result is nil if there is nothing to review: the site has the primary
+    /// already, or is refused.
+    fileprivate func target(review: inout ChangeReview, leader: ChangeChecks) -> NodeName?? {
+        guard let site = text("site"), target == nil else { return .some(target.flatMap { NodeName($0) }) }
+        do throws(BastionError) {
+            let found: NodeName = try leader.target(inSite: site)
+            return leader.facts.isPrimary(found) ? .none : .some(found)
+        } catch {
+            review.ask("node.is_replica", error)
+            return .none
+        }
+    }
+}
+
 extension SimulatedState {
-    /// The node that a change of the primary goes to: the one named, else the first healthy replica.
+    private var changeChecks: ChangeChecks { ChangeChecks(facts: DocumentFacts(document: document).facts) }
+
+    /// SE14, SE15: what follows from the primary's site.
+    fileprivate mutating func refreshSites() {
+        let facts: ClusterFacts = changeChecks.facts
+        guard let site = facts.primarySite else { return }
+        self["primary.site"] = .string(site)
+        guard facts.synchronousMode != "off" else { return }
+        let able = facts.nodes.filter { $0.isStreaming && $0.mayConfirm(under: facts.primary?.name) }
+        let preferred = able.filter { facts.sitePolicy.prefersConfirmation(from: $0.site, primarySite: site) }.map(\.name)
+        let members = (preferred + able.map(\.name).filter { !preferred.contains($0) }).prefix(max(preferred.count, facts.synchronousCount))
+        self["synchronous.members"] = .array(members.map { .string($0.rawValue) })
+        self["synchronous.required"] = .integer(min(members.count, facts.synchronousCount))
+        let lacksRemote: Bool = facts.sitePolicy.synchronous == .remote && preferred.isEmpty
+        self["synchronous.degraded"] = .bool(members.count < facts.synchronousCount || lacksRemote)
+    }
+
+    /// The node that a change of the primary goes to: the one named, else the first healthy replica of the best site.
     func target(of call: OperationInvocation) throws(BastionError) -> String {
         if let name = call.target {
             guard node(name) != nil else { throw BastionError(.notFound, "node \"\(name)\" is not known") }
             return name
         }
-        let candidate = nodes.first { $0["role"]?.string == "replica" && $0["promotable"]?.bool == true }?["name"]?.string
+        let checks: ChangeChecks = changeChecks
+        if let site = call.text("site") { return try checks.target(inSite: site).rawValue }
+        let promotable = nodes.filter { $0["role"]?.string == "replica" && $0["promotable"]?.bool == true }.map { $0["name"]?.string }
+        let candidate = checks.inBestSite(checks.facts.nodes.filter { promotable.contains($0.name.rawValue) }).first?.name.rawValue
         guard let candidate else { throw BastionError(.preconditionFailed, "no replica can be promoted") }
         return candidate
     }
