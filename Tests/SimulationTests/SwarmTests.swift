@@ -15,7 +15,8 @@ import Testing
         "killed while suspended", "machine lost for good", "last copy promoted", "rewind retried", "clone starts without its source",
         "crashed standby diverged", "source lost while pg_rewind writes", "major upgrade done", "major upgrade rolled back",
         "major upgrade rolled back with its writes", "fault in a major upgrade", "demotion done", "demotion undone", "demotion diverged",
-        "differing replica",
+        "differing replica", "sites", "commit waited for another site", "site lost: failover automatic", "site lost: failover manual",
+        "site lost: failover not_needed", "commits lost with a site", "failover stayed in its site",
     ]
 
     @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {

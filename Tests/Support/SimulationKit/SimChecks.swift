@@ -21,6 +21,7 @@ package final class SimChecks {
     package let proxies = ProxyChecker()
     let messages = MessageChecker()
     private let features = FeatureChecker()
+    let sites = SiteChecker()
     /// The state of the highest index that anybody applied.
     package private(set) var newestState = ClusterState()
     private var newestIndex = LogIndex.zero
@@ -54,6 +55,7 @@ package final class SimChecks {
             timelines.applied(newestState, sim)
             parts.applied(newestState, sim)
             features.applied(newestState, sim)
+            sites.applied(newestState, sim)
             sim.restore?.observed(newestState)
         }
     }
@@ -134,6 +136,7 @@ package final class CommitChecker {
         acknowledgedRows.insert(row)
         if sim.majorUpgrade?.isDiscarded(machine.postgres.files) == true { return }
         surviving.insert(row)
+        sim.checks.sites.acknowledged(row, end: end, on: machine, sim)
         let synchronous = sim.checks.newestState.synchronous
         guard let server = machine.postgres.server else { return }
         let isCurrent = server.token == sim.checks.newestState.primary?.token

@@ -44,6 +44,7 @@ final class SimFeatureFaults {
         case .lagThenLose: lagThenLosePrimary()
         case .isolateThenFailover: isolateThenFailOver()
         case .outrunReplicas: outrunReplicas()
+        case .loseSite, .cutSites, .slowSites: sim.inject(siteFault: fault, at: machine)
         default: break
         }
     }
@@ -115,6 +116,7 @@ final class SimFeatureFaults {
     func heal() {
         isActive = false
         sim.consumer?.pausedUntil = 0
+        sim.network.sites = sim.plan.sites
         for machine in sim.machines {
             machine.postgres.promotionObstacle = nil
             machine.postgres.streamStalledUntil = 0

@@ -11,6 +11,8 @@ package final class SimNetwork {
     }
 
     package var weather = Weather()
+    /// Links between sites take longer.
+    var sites: SimSites?
     private var random: SimRandom
     private let count: Int
     private var cut: [Bool]
@@ -52,19 +54,20 @@ package final class SimNetwork {
     /// When the copies of a message sent now arrive; none: lost.
     func arrivals(_ from: Int, _ to: Int) -> [Int64] {
         guard isOpen(from, to), !muted.contains(from), !muted.contains(to), !random.chance(weather.loss) else { return [] }
-        if random.chance(weather.duplication) { return [oneDelay(), oneDelay()] }
-        return [oneDelay()]
+        if random.chance(weather.duplication) { return [oneDelay(from, to), oneDelay(from, to)] }
+        return [oneDelay(from, to)]
     }
 
     /// A piece of a byte stream: loss is a retransmission. nil: nothing gets through now.
     func streamDelay(_ from: Int, _ to: Int) -> Int64? {
         guard isOpen(from, to) else { return nil }
-        var delay = oneDelay()
+        var delay = oneDelay(from, to)
         while random.chance(weather.loss) { delay += 200_000_000 }
         return delay
     }
 
-    private func oneDelay() -> Int64 {
-        random.chance(weather.tailRate) ? random.time(weather.tail) : random.time(weather.delay)
+    private func oneDelay(_ from: Int, _ to: Int) -> Int64 {
+        let distance = sites.map { $0.isRemote(from, to) ? milliseconds($0.delay) : 0 } ?? 0
+        return distance + (random.chance(weather.tailRate) ? random.time(weather.tail) : random.time(weather.delay))
     }
 }

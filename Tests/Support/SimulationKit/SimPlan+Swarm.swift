@@ -12,6 +12,8 @@ extension SimPlan {
         // By the last digit, which no seed of a named regression or a mutation had, so that those stay what they were.
         let drawsNodeCount = seed % 10 == 9
         if drawsNodeCount { plan.nodes = max(plan.nodes, counts.int(3...5)) }
+        let drawsSites = seed % 10 == 8
+        if drawsSites { plan.nodes = counts.pick([3, 3, 4, 5, 5, 5, 6]) ?? 5 }
         plan.drawMembers(&random)
         plan.drawStorage(&random)
         plan.drawOperations(&random)
@@ -21,7 +23,19 @@ extension SimPlan {
         plan.archives = !plan.followsAnother
         plan.hasForeignTimeline = seed % 20 == 13
         plan.drawEnding(&random)
+        if drawsSites { plan.drawSites(&counts) }
         return plan
+    }
+
+    private mutating func drawSites(_ random: inout SimRandom) {
+        if nodes == 5, witnesses == 0, tags.isEmpty, random.chance(0.6) { witnesses = 1 }
+        if random.chance(0.25) { drawNodeCount(&random) }
+        sites = SimSites(nodes: nodes, witnesses: witnesses, &random)
+        faults += [.loseSite, .loseSite, .cutSites, .cutSites, .slowSites].filter { _ in random.chance(0.6) }
+        // These expect a local network, and that every replica may take over.
+        (disturbances, losesMachine, losesSource) = ([], false, false)
+        guard !breaksClocks, !hasConsumer, !faults.contains(.revertData), ending == nil || random.chance(0.8) else { return }
+        ending = .siteLoss
     }
 
     private mutating func drawEnding(_ random: inout SimRandom) {
@@ -111,7 +125,7 @@ extension SimPlan {
         let features: [(Bool, String)] = [
             (witnesses > 0, "witness"), (settings.policy.synchronousMode == .strict, "strict"), (!tags.isEmpty, "tags"),
             (encrypts, "encryption"), (!programLevels.isEmpty, "mixed levels"), (hasConsumer, "consumer"),
-            (settings.policy.namesStandbys, "named standbys"),
+            (settings.policy.namesStandbys, "named standbys"), (sites != nil, "sites"),
         ]
         return features.filter(\.0).map(\.1)
     }

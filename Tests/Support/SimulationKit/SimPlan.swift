@@ -11,6 +11,7 @@ package struct SimPlan: Sendable {
         case drain, fence, restartServer, takeHold, cancel
         case tag, reseed, revertData, compactLog, bulkLoad, pauseConsumer, schedule, breakReadiness, upgrade, finalizeUpgrade
         case slowNetwork, lagThenLose, isolateThenFailover, outrunReplicas, cutAllLinks, stallAllDisks, suspendAll
+        case loseSite, cutSites, slowSites
 
         /// Drawn apart from the others, so that the seeds of named regressions stay what they were.
         static let orders: [Fault] = [.drain, .fence, .restartServer, .takeHold, .cancel]
@@ -21,7 +22,7 @@ package struct SimPlan: Sendable {
     /// A point of the protocol at which a fault does the most harm.
     package enum Moment: Sendable, CaseIterable { case voted, leaseRequested, pledged, promoted, synchronousChange, slotsCopied }
 
-    package enum Ending: Sendable { case majorUpgrade, demotion, differingReplica }
+    package enum Ending: Sendable { case majorUpgrade, demotion, differingReplica, siteLoss }
 
     package struct Disk: Sendable {
         /// Its size, in copies of the data.
@@ -53,6 +54,7 @@ package struct SimPlan: Sendable {
     package var encrypts = false
     /// What each machine's file says of its part; empty: nothing, and servers do not tell their slots.
     package var tags: [NodeTagValues] = []
+    package var sites: SimSites?
     /// Clocks run outside AS1 and schedulers outside AS2: PR1 is off, PR2 must hold all the same.
     package var breaksClocks = false
     package var settings = NodeSettings()
@@ -152,6 +154,7 @@ package struct SimPlan: Sendable {
     func settings(of index: Int) -> NodeSettings {
         var own = settings
         if tags.indices.contains(index) { own.policy.tags = tags[index] }
+        if let sites, sites.names.indices.contains(index) { (own.policy.site, own.policy.sites) = (sites.names[index], sites.settings) }
         return own
     }
 

@@ -255,7 +255,7 @@ extension SimPostgres {
         result.primaryConninfoHost = server.settings?.upstream?.host
         result.primaryConninfoPort = server.settings?.upstream?.port
         if awaitsRestart { result.pendingRestartSettings = ["shared_buffers"] }
-        if !sim.plan.tags.isEmpty {
+        if !sim.plan.tags.isEmpty || sim.plan.sites != nil {
             result.slots += files.memberSlots.sorted().map { SlotFacts(name: $0, isPhysical: true, isActive: false) }
         }
         if sim.plan.encrypts {

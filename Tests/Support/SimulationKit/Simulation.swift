@@ -37,6 +37,7 @@ package final class Simulation {
         let outsiders = plan.followsAnother || plan.ending == .demotion ? 1 : 0
         network = SimNetwork(count: plan.nodes + outsiders, random: SimRandom(seed: plan.seed ^ 0x6E65_7477))
         network.weather = plan.weather
+        network.sites = plan.sites
         let cluster = ClusterID(rawValue: random.wide())
         for index in 0..<plan.nodes { machines.append(SimMachine(index, cluster: cluster, self)) }
         if plan.followsAnother { upstream = SimUpstream(index: plan.nodes, self) }
@@ -60,6 +61,7 @@ package final class Simulation {
             archive = nil
             SimDemotion(self)?.run()
         case .differingReplica: SimDifferingReplica.run(in: self)
+        case .siteLoss: SimSiteLoss(self)?.run()
         }
     }
 
@@ -179,7 +181,9 @@ package final class Simulation {
         let replicas = state.dataNodes.filter { $0.name != primary.node }
         let possible = replicas.count { state.mayBeSynchronous($0, under: primary.node) }
         // D20: the tags leave too few replicas that commits may wait for.
-        let blocksCommits = state.synchronous.mode == .strict && possible < state.synchronous.wanted
+        let blocksCommits =
+            (state.synchronous.mode == .strict && possible < state.synchronous.wanted)
+            || SiteChecker.lacksRemoteReplica(state, primary: primary.node)
         for machine in machines where machine.isWanted {
             guard machine.daemon.process.isAlive else { return "the daemon of \(machine.name) is down" }
             guard let node = state.nodes[machine.name], node.memberID == machine.memberID else {
@@ -202,6 +206,7 @@ package final class Simulation {
             let required = state.synchronous.current?.required
             guard required == min(count, possible) else { return "commits wait for \(required ?? 0) replicas, not \(count)" }
         }
+        if let misplaced = SiteChecker.complaint(state, primary: primary.node, self) { return misplaced }
         return consumer?.isCaughtUp == false ? "the consumer does not read" : nil
     }
 }

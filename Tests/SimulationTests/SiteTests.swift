@@ -1,0 +1,98 @@
+import ClusterModel
+import FailoverCore
+import SimulationKit
+import Testing
+
+/// Two data sites with two nodes each, and a witness in a third one.
+@Suite struct SiteTests {
+    private func cluster(seed: UInt64, _ change: (inout SimPlan) -> Void = { _ in }) throws -> Simulation {
+        var plan = SimPlan(seed: seed, nodes: 5)
+        plan.witnesses = 1
+        plan.sites = SimSites(names: ["east", "east", "west", "west", "north"])
+        plan.sites?.settings.synchronous = .remote
+        change(&plan)
+        let sim = Simulation(plan)
+        try #require(sim.bringUp(), "\(sim.complaint ?? "")")
+        sim.run(for: seconds(15))
+        return sim
+    }
+
+    private func view(_ sim: Simulation) throws -> ClusterView {
+        let leader = try #require(sim.leader)
+        return try #require(leader.daemon.look { $0.view(now: leader.stamp, wallTime: 0) })
+    }
+
+    private func loss(of site: String, _ sim: Simulation) throws -> SiteLoss { try #require(try view(sim).siteLosses?.first { $0.name == site }) }
+
+    private func listed(_ sim: Simulation) -> [String] { sim.leaderState?.synchronous.current?.members.map(\.node.rawValue) ?? [] }
+
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func `SE14 the other site takes over within 5 s, and shows that commits stay there`(seed: UInt64) throws {
+        let sim = try cluster(seed: seed)
+        #expect(listed(sim) == ["node3", "node4"] && sim.leader?.name.rawValue == "node5")
+        #expect(try view(sim).siteLosses?.allSatisfy { $0.keepsWrites && !$0.commitsAtRisk && $0.advice.isEmpty } == true)
+        let survivor = sim.machines[2].client
+        survivor.watchPauses()
+        for machine in sim.machines.prefix(2) { machine.crash() }
+        sim.run(for: seconds(10))
+        #expect(sim.site(of: sim.primary) == "west" && survivor.longestPause < seconds(5))
+        #expect(try view(sim).synchronous.degraded && listed(sim).count == 1)
+        for machine in sim.machines.prefix(2) { machine.boot() }
+        #expect(sim.run(atMost: seconds(60)) { sim.complaint == nil && listed(sim) == ["node1", "node2"] }, "\(sim.complaint ?? "")")
+        #expect(try !view(sim).synchronous.degraded && sim.checks.violation == nil)
+    }
+
+    @Test func `SE14 strict blocks without the other site, as it was foretold`() throws {
+        let sim = try cluster(seed: 1) { $0.settings.policy.synchronousMode = .strict }
+        #expect(try loss(of: "west", sim).blocksCommits && !loss(of: "north", sim).blocksCommits)
+        for machine in sim.machines[2...3] { machine.crash() }
+        sim.run(for: seconds(1))
+        let last = sim.machines[0].client.lastAcknowledgedAt
+        sim.run(for: seconds(20))
+        #expect(sim.machines[0].client.lastAcknowledgedAt == last && sim.checks.violation == nil)
+    }
+
+    @Test(arguments: [SitePolicy.Synchronous.any, .local])
+    func `SE17 commits that may stay in the site are at risk, and no failover hides that`(place: SitePolicy.Synchronous) throws {
+        let sim = try cluster(seed: 1) { $0.sites?.settings.synchronous = place }
+        let east = try loss(of: "east", sim)
+        #expect(east.commitsAtRisk && east.failover == .manual && east.advice.joined().contains("synchronous.site: remote"))
+        try #require(SimSiteLoss(sim)).lose(site: "east")
+        #expect(sim.checks.violation == nil && sim.checks.newestState.lastToken == FencingToken(1))
+    }
+
+    @Test func `SE17 two sites without a witness lose the quorum with either`() throws {
+        let sim = try cluster(seed: 1) { ($0.nodes, $0.witnesses) = (4, 0) }
+        #expect(try view(sim).siteLosses?.allSatisfy { !$0.keepsQuorum && $0.advice.joined().contains("witness in a third site") } == true)
+    }
+
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func `SE15 a failover stays in the primary's site`(seed: UInt64) throws {
+        let sim = try cluster(seed: seed) { $0.sites?.names = ["east", "west", "west", "east", "north"] }
+        sim.machines[0].crash()
+        #expect(sim.run(atMost: seconds(10)) { sim.primary?.name.rawValue == "node4" })
+    }
+
+    @Test func `SE15 a manual site waits for the operator, who is told so`() throws {
+        let sim = try cluster(seed: 1) { $0.sites?.settings.manual = ["west"] }
+        #expect(try loss(of: "east", sim).failover == .manual && !loss(of: "east", sim).commitsAtRisk)
+        for machine in sim.machines.prefix(2) { machine.crash() }
+        sim.run(for: seconds(90))
+        #expect(sim.checks.newestState.lastToken == FencingToken(1))
+        let command = try #require(try view(sim).hints?.first?.steps.first?.command)
+        let target = try #require(sim.machines.first { command == "pgbastion failover \($0.name)" })
+        sim.operators?.ask(.failover(to: target.name, allowDataLossBytes: nil))
+        #expect(sim.run(atMost: seconds(10)) { sim.primary === target })
+        #expect(sim.checks.newestState.certificates.last?.provenZero == true && sim.checks.violation == nil)
+    }
+
+    @Test func `SE16 a remote site receives the WAL once, also after its relay is lost`() throws {
+        let sim = try cluster(seed: 1) { $0.sites?.settings.cascade = true }
+        #expect(sim.run(atMost: seconds(30)) { sim.machines[3].postgres.upstreamName == "node3" && listed(sim) == ["node3"] })
+        #expect(sim.machines[3].daemon.route.localReplicas?.map(\.rawValue) == ["node3", "node4"])
+        sim.machines[2].crash()
+        #expect(sim.run(atMost: seconds(30)) { listed(sim) == ["node4"] })
+        sim.machines[2].boot()
+        #expect(sim.run(atMost: seconds(30)) { sim.machines[2].postgres.upstreamName == "node4" } && sim.checks.violation == nil)
+    }
+}
