@@ -23,6 +23,7 @@ final class LiveWorld: RunWorld {
     private let uploader: JournalUploader
     private var lockRequest: LockRequest?
     private var fencing: UInt64?
+    private var hasStartedDaemon: Bool = false
     private var heartbeat: Task<Void, Never>?
     private var summary: RunSummary
     /// The instructions of the manual step that the run is waiting for.
@@ -83,6 +84,7 @@ final class LiveWorld: RunWorld {
             result = await hands.perform(request.invocation)
         } else if MachineOperations.contains(request.invocation.operation) {
             result = await onMachine(request)
+            if case .success = result, request.invocation.operation == MachineOperations.Kind.start.rawValue { hasStartedDaemon = true }
         } else if LocalExecutor.serves(request.invocation.operation) {
             let invocation = SurvivorReports(directory: folder.path).adding(to: request.invocation)
             let local = await means.local.result(of: invocation, node: means.hands?.localNode, request: request, fencing: fencing)
@@ -191,8 +193,8 @@ final class LiveWorld: RunWorld {
             }
             return await executor.outcome(of: request, reports: SurvivorReports(directory: folder.path))
         }
-        if let site = means.local.site, request.isMutating, LocalExecutor.serves(request.invocation.operation) {
-            return await site.outcome(of: request)
+        if let runNode = means.local.runNode, request.isMutating, LocalExecutor.serves(request.invocation.operation) {
+            return await runNode.outcome(of: request)
         }
         guard Catalogue.operation(named: request.invocation.operation) != nil, !LocalExecutor.serves(request.invocation.operation) else {
             return .unknown
@@ -292,6 +294,11 @@ final class LiveWorld: RunWorld {
     }
 
     func releaseLock() async {
+        // An earlier part of an offline run may hold the lock of a cluster that an undo has only just started again.
+        for _ in 0..<15 where fencing == nil && hasStartedDaemon {
+            guard let lock = lockRequest, lock.isOffline, let refusal = await takeLock(lock), refusal.code != .locked else { break }
+            await sleep(milliseconds: 1000)
+        }
         heartbeat?.cancel()
         guard fencing != nil else { return }
         _ = await invoke("run.release", .record([("run_id", .string(runID))]), context: nil, timeout: .seconds(10))

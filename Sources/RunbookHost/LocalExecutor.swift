@@ -4,14 +4,14 @@ import Operations
 import PostgresControl
 import Runbooks
 
-/// Operations of runbooks that are carried out on the run's site: the code of the commands of the same names.
+/// Operations of runbooks that are carried out on the run's local node: the code of the commands of the same names.
 struct LocalExecutor: Sendable {
     var configurationPath: @Sendable (_ node: String?) -> String
     var connect: @Sendable () throws(BastionError) -> any OperationInvoker
     package var note: @Sendable (String) -> Void
-    /// Set if the site is another machine.
-    var site: RemoteSite?
-    /// There is no site, so a node makes a backup on request.
+    /// Set if the local node is another machine.
+    var runNode: RemoteRunNode?
+    /// There is no local node, so a node makes a backup on request.
     var usesAPI: Bool = false
 
     static func serves(_ operation: String) -> Bool { definition(operation) != nil }
@@ -31,7 +31,7 @@ struct LocalExecutor: Sendable {
             return .failure(BastionError(.internal, "\"\(call.operation)\" is not a local operation"))
         }
         do throws(BastionError) {
-            if let site { return .success(try await site.perform(call, as: request, fencing: fencing)) }
+            if let runNode { return .success(try await runNode.perform(call, as: request, fencing: fencing)) }
             if usesAPI, call.operation == BackupOperations.create.name { return .success(try await backUpOnNode(call)) }
             var commands = OfflineCommands(configurationPath: configurationPath(node), connect: connect, note: note)
             commands.backups.lock = fencing.map { (call.runID, $0) }
@@ -46,7 +46,7 @@ struct LocalExecutor: Sendable {
 
     /// Throws what the operation would be refused with.
     func rehearse(_ call: OperationInvocation) async throws(BastionError) {
-        if let site { return try await site.rehearse(call) }
+        if let runNode { return try await runNode.rehearse(call) }
         guard let definition = LocalExecutor.definition(call.operation) else { return }
         _ = try await OfflineCommands(configurationPath: configurationPath(nil), connect: connect, note: note)
             .rehearse(definition, call.arguments)

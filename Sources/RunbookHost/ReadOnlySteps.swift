@@ -31,13 +31,13 @@ struct ReadOnlySteps: Sendable {
         return try await connect(request.context).invoke(call).get()
     }
 
-    /// Without a daemon, the checks of the run's site still run.
+    /// Without a daemon, the checks of the run's local node still run.
     private func doctor(_ request: StepRequest) async throws(BastionError) -> JSONValue {
         do throws(BastionError) { return try await askDaemon(request) } catch {
             let input = try JSONText.decode(DoctorOperation.Input.self, from: request.invocation.arguments)
             guard error.code == .unavailable, input.node == nil, input.all != true else { throw error }
-            if let site = local.site {
-                return try await site.ask(.diagnose(input: request.invocation.arguments.jsonText, reason: error.message))
+            if let runNode = local.runNode {
+                return try await runNode.ask(.diagnose(input: request.invocation.arguments.jsonText, reason: error.message))
             }
             return try await DiagnosisEntry.doctor(input, path: local.configurationPath(nil), reason: error.message)
         }

@@ -89,11 +89,11 @@ struct RunNeeds {
     private func checkBackup() async throws(BastionError) {
         let backups: [OperationInvocation] = calls.filter { $0.operation.hasPrefix("backup.") }
         guard let first = backups.firstIndex(where: { $0.operation == BackupOperations.create.name }) else { return }
-        if access.site == .none, let later = backups.dropFirst(first + 1).first {
+        if access.runNode == .none, let later = backups.dropFirst(first + 1).first {
             throw BastionError(
                 .preconditionFailed, "\(later.operation) needs the files of a node, and this machine is none", hint: "add --ssh")
         }
-        guard access.local.site != nil, access.states.offline == nil, isKnown(backups[first]) else { return }
+        guard access.local.runNode != nil, access.states.offline == nil, isKnown(backups[first]) else { return }
         try await access.local.rehearse(backups[first])
     }
 

@@ -17,7 +17,7 @@ package struct RunbookRunner: Sendable {
     /// Set by `--ssh`: manual steps run their remote operations.
     package var ssh: SSHDestinations?
     /// Set by `--on`.
-    package var siteNode: String?
+    package var localNodeName: String?
     var hands: (any ManualHands)?
     /// Of the node on which offline operations are carried out, when it is not this machine's own.
     var siteConfiguration: String?
@@ -44,7 +44,7 @@ package struct RunbookRunner: Sendable {
     }
 
     /// It has no node's configuration, or none that this user may read.
-    var isWorkstation: Bool { configurationPath == NodeConfiguration.defaultPath && !Files.isReadable(configurationPath) }
+    var isWorkstation: Bool { NodeConfiguration.isWorkstation(configurationPath: configurationPath) }
 
     /// What is asked for beside the runbook and its parameters.
     package struct Options: Sendable {
@@ -78,7 +78,7 @@ package struct RunbookRunner: Sendable {
         }
         let (access, state) = try await RunAccess.starting(runbook.runbook, given: given, runner: self)
         var order = try order(runbook, runID: "plan", given: given, state: state)
-        order.site = access.site
+        order.runNode = access.runNode
         return try await checkedPlan(of: &order, access: access, state: state, withTimes: withTimes, readsLive: true)
     }
 
@@ -107,7 +107,7 @@ package struct RunbookRunner: Sendable {
         let given = Self.withAbsolutePaths(try await completed(given, runbook.runbook), runbook: runbook.runbook)
         let (access, state) = try await RunAccess.starting(runbook.runbook, given: given, runner: self)
         var order = try order(runbook, runID: newRunID(runbook.name), given: given, state: state)
-        order.site = access.site
+        order.runNode = access.runNode
         if let plan = options.plan {
             let differences = RunPlan.differences(plan: plan, runbook: runbook, state: state, params: order.params, usesSSH: order.usesSSH)
             guard differences.isEmpty else {
@@ -128,7 +128,8 @@ package struct RunbookRunner: Sendable {
         }
         if !console.answersItself, runbook.runbook.metadata.risk.value != .reads {
             // Which machines the steps mean may depend on what the first steps read.
-            let plan = try await checkedPlan(of: &order, access: access, state: state, readsLive: order.usesSSH)
+            let readsLive: Bool = order.usesSSH || runbook.runbook.allSteps.contains { $0.context != nil }
+            let plan = try await checkedPlan(of: &order, access: access, state: state, readsLive: readsLive)
             // What the first question is about; the last line would say that nothing was changed.
             let lines = plan.text.split(separator: "\n").dropLast()
             if console.isInteractive, !console.assumesYes { console.note(lines.joined(separator: "\n")) }
@@ -178,9 +179,9 @@ package struct RunbookRunner: Sendable {
             console.note("note: without --ssh the remaining remote steps are manual")
         }
         let isOffline = order.main.runbook.metadata.scope == .offline
-        if !isOffline, isWorkstation, order.site == .here { order.site = .none }
-        if case .machine(_, _, relaysRequests: false) = order.site, ssh == nil { order.site = isWorkstation ? .none : .here }
-        let access = try RunAccess(runner: self, site: order.site, isOffline: isOffline, state: RunEvidence(folder: found.folder).stateBefore)
+        if !isOffline, isWorkstation, order.runNode == .here { order.runNode = .none }
+        if case .machine(_, _, relaysRequests: false) = order.runNode, ssh == nil { order.runNode = isWorkstation ? .none : .here }
+        let access = try RunAccess(runner: self, runNode: order.runNode, isOffline: isOffline, state: RunEvidence(folder: found.folder).stateBefore)
         return try await carryOut(order, in: found.folder, access: access)
     }
 
@@ -206,8 +207,8 @@ package struct RunbookRunner: Sendable {
 
     /// The journal on this machine tells how the run reaches its cluster.
     private func locator(runID: String) throws(BastionError) -> RunLocator {
-        let site: RunSite = ssh != nil && RunFolder.runs(root).contains(runID) ? try RunFolder.journal(root, runID).site : .here
-        return RunLocator(root: root, daemon: try RunAccess(runner: self, site: site, isOffline: false).states)
+        let runNode: RunNode = ssh != nil && RunFolder.runs(root).contains(runID) ? try RunFolder.journal(root, runID).runNode : .here
+        return RunLocator(root: root, daemon: try RunAccess(runner: self, runNode: runNode, isOffline: false).states)
     }
 
     // MARK: One run

@@ -17,7 +17,7 @@ enum Main {
         if arguments.first == "guard" { ChildCommand.run { () throws(BastionError) in try GuardEntry.run(Array(arguments.dropFirst())) } }
         if arguments.first == "proxy" { ChildCommand.run { () throws(BastionError) in try ProxyEntry.run(Array(arguments.dropFirst())) } }
         if arguments == [SetupStepRunner.argument] { exit(await SetupStepRunner.serve()) }
-        if arguments == [SiteService.argument] { exit(await SiteService.serve()) }
+        if arguments == [RunNodeService.argument] { exit(await RunNodeService.serve()) }
         if let complaint = ArgumentText.complaint(rawArguments) {
             Terminal.standard().note("Error: \(complaint)")
             exit(ErrorCode.usage.exitStatus)

@@ -30,7 +30,7 @@ import Testing
         }
         let runner = RunbookRunner(configurationPath: "", environment: [:], console: console, library: [:], connect: connect)
         let world = LiveWorld(
-            LiveWorld.Means(access: try RunAccess(runner: runner, site: .here, isOffline: false), console: console),
+            LiveWorld.Means(access: try RunAccess(runner: runner, runNode: .here, isOffline: false), console: console),
             folder: try RunFolder(root: folder.path("runs"), run: "r1"),
             summary: RunSummary(id: "r1", runbook: "patch", sha256: "", status: "running", user: "root", startedAt: 0))
         var (done, passed) = (

@@ -69,7 +69,7 @@ package struct ReleaseFile: Sendable {
             throw BastionError(.invalidData, "\"\(path)\" does not report its version")
         }
         let version: VersionOutput = try JSONText.decode(VersionOutput.self, from: data)
-        let isWorkstation: Bool = configuration == NodeConfiguration.defaultPath && !Files.isReadable(configuration)
+        let isWorkstation: Bool = NodeConfiguration.isWorkstation(configurationPath: configuration)
         let validation: [String] = ["config", "validate", configuration, "-o", "json"]
         let validated: String = isWorkstation ? "" : await OutsideProgram.text(program, validation, within: timeout) ?? ""
         let errors: [String] =
@@ -86,4 +86,9 @@ package struct ReleaseFile: Sendable {
         if isWorkstation { report.lacksConfiguration = true }
         return report
     }
+}
+
+extension NodeConfiguration {
+    /// No configuration was named, and this user can read none: commands reach the cluster from outside.
+    package static func isWorkstation(configurationPath path: String) -> Bool { path == defaultPath && !Files.isReadable(path) }
 }

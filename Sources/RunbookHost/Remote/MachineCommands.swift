@@ -2,7 +2,7 @@ import Runbooks
 
 /// The shell commands of the `machine.*` operations, and those that check beforehand what each of them needs.
 enum MachineCommands {
-    /// nil for an operation that is a `SiteRequest`.
+    /// nil for an operation that is a `RunNodeRequest`.
     static func body(of kind: MachineOperations.Kind) -> String? {
         switch kind {
         case .install: checkRelease + "\n" + install

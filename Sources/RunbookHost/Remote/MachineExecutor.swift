@@ -8,7 +8,7 @@ import Runbooks
 /// Performs a `machine.*` operation, or checks what it needs.
 struct MachineExecutor {
     let locator: MachineLocator
-    let site: RunSite
+    let runNode: RunNode
     let configurationPath: String
     /// The file of this user's contexts.
     let contextsPath: String?
@@ -29,7 +29,7 @@ struct MachineExecutor {
         let output: NodeMachine.Output
         switch try Self.kind(of: call) {
         case .context:
-            let settings: PeerSettings = try await RemoteSite(machine: machine).settings()
+            let settings: PeerSettings = try await RemoteRunNode(machine: machine).settings()
             output = NodeMachine.Output(text: try ClusterContextFiles(contexts: contextsPath, state: state).save(settings), errorLines: [])
         case .check: output = try await machine.read(try await script(of: call), timeout: request.timeout)
         case let kind:
@@ -64,8 +64,8 @@ struct MachineExecutor {
         _ = try await machine.read(script, timeout: .seconds(600))
         guard kind == .join else { return }
         // Before there is a cluster, nobody has the settings.
-        let request: SiteRequest = state.string("raft.leader") == nil ? .ping : try await joinRequest(of: call, isDryRun: true)
-        _ = try await RemoteSite(machine: machine).ask(request)
+        let request: RunNodeRequest = state.string("raft.leader") == nil ? .ping : try await joinRequest(of: call, isDryRun: true)
+        _ = try await RemoteRunNode(machine: machine).ask(request)
     }
 
     func machine(of call: OperationInvocation) throws(BastionError) -> NodeMachine {
@@ -86,7 +86,7 @@ struct MachineExecutor {
         var text: String = output.text
         switch try Self.kind(of: call) {
         case .report: text = try reports.save(report: text, node: node)
-        case .join: text = try SiteRequest.answer(in: output, node: node).plainText
+        case .join: text = try RunNodeRequest.answer(in: output, node: node).plainText
         default: break
         }
         text += output.errorLines.map { "\n" + $0 }.joined()
@@ -111,24 +111,27 @@ struct MachineExecutor {
         return script
     }
 
-    private func joinRequest(of call: OperationInvocation, isDryRun: Bool) async throws(BastionError) -> SiteRequest {
+    private func joinRequest(of call: OperationInvocation, isDryRun: Bool) async throws(BastionError) -> RunNodeRequest {
         let machine: NodeMachine = try machine(of: call)
         let primary: StatePlace? = state.node(state.string("primary.name"))
-        let order: NodeJoining.Order = NodeJoining.Order(
-            node: machine.node, address: machine.host, isWitness: locator.entry(of: machine.node)?["role"]?.string == "witness",
+        let known: JSONValue? = locator.entry(of: machine.node)
+        var order: NodeJoining.Order = NodeJoining.Order(
+            node: machine.node, address: machine.host, isWitness: known?["role"]?.string == "witness",
             dataBytes: primary?.find("data_bytes")?.integer, isDryRun: isDryRun, peer: try await peerSettings(besides: machine.node))
+        // A machine with another address may stand elsewhere.
+        if known?["address"]?.string == machine.host { order.site = known?["site"]?.string }
         return .join(order)
     }
 
-    /// Those of the run's site if it is a working member, or else of the primary.
+    /// Those of the run's local node if it is a working member, or else of the primary.
     private func peerSettings(besides excluded: String?) async throws(BastionError) -> PeerSettings {
-        if case .machine(let node, let address, _) = site, node != excluded {
-            return try await RemoteSite(machine: try locator.machine(node: node, address: address)).settings()
+        if case .machine(let node, let address, _) = runNode, node != excluded {
+            return try await RemoteRunNode(machine: try locator.machine(node: node, address: address)).settings()
         }
         let primary: String? = state.string("primary.name")
         let isMember: Bool = locator.localNode != nil && locator.localNode != excluded && PeerSettings.isMember(at: configurationPath)
         guard let primary, !isMember else { return try PeerSettings(configurationPath: configurationPath) }
-        return try await RemoteSite(machine: try locator.machine(node: primary)).settings()
+        return try await RemoteRunNode(machine: try locator.machine(node: primary)).settings()
     }
 }
 

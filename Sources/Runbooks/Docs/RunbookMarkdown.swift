@@ -27,8 +27,8 @@ package enum RunbookMarkdown {
             ("Risk", metadata.risk.value.runbookName), ("Lock", "`\(runbook.effectiveLock.source)`"), ("Time limit", "\(runbook.timeout)"),
         ]
         if metadata.scope == .offline { 
-            let site = runbook.site.map { "on the first of `\($0.source)`" } ?? "on a node or with `--on NODE --ssh`"
-            rows.append(("Scope", "starts without a working cluster, \(site)"))
+            let localNode = runbook.localNode.map { "on the first of `\($0.source)`" } ?? "on a node or with `--on NODE --ssh`"
+            rows.append(("Scope", "starts without a working cluster, \(localNode)"))
         }
         if let estimated = metadata.estimated { rows.append(("Takes about", "\(estimated)")) }
         if !metadata.guide.isEmpty { rows.append(("Operations guide", metadata.guide.map { "`\($0.value)`" }.joined(separator: ", "))) }

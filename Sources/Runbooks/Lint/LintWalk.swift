@@ -21,7 +21,7 @@ struct LintWalk {
         for parameter in runbook.parameters { parameter.filter.map { check($0, schema.node) } }
         for variable in runbook.vars { check(references: variable.value.references) }
         if let lock = runbook.lock { check(references: lock.references) }
-        if let site = runbook.site { check(references: site.references) }
+        if let localNode = runbook.localNode { check(references: localNode.references) }
         for entry in runbook.preconditions { check(entry) }
         areStepsKnown = true
         for step in runbook.steps { check(step) }

@@ -2,7 +2,7 @@
 enum ReferenceCollector {
     static func references(of runbook: Runbook) -> [Reference] {
         let steps = (runbook.steps + runbook.always).flatMap(\.withInner)
-        return runbook.vars.flatMap(\.value.references) + [runbook.lock, runbook.site].flatMap { $0?.references ?? [] }
+        return runbook.vars.flatMap(\.value.references) + [runbook.lock, runbook.localNode].flatMap { $0?.references ?? [] }
             + runbook.parameters.flatMap { $0.filter.map(of) ?? [] }
             + (runbook.preconditions + runbook.postconditions).flatMap { entry in
                 of(entry.condition) + (entry.message?.references ?? []) + (entry.hint?.references ?? [])

@@ -11,7 +11,7 @@ package struct Runbook: Sendable, Hashable {
     /// `cluster`, `none` or `node:NAME`; nil: `cluster`, for a runbook that only reads `none`.
     package var lock: Template?
     /// The node on whose machine its local operations always run.
-    package var site: Template?
+    package var localNode: Template?
     package var timeout = DurationValue(.seconds(3600))
     package var onFailure = FailurePolicy.abort
     package var preconditions: [ConditionEntry] = []

@@ -113,7 +113,7 @@ package struct RunPlan: Sendable, Hashable {
         let remoteMember = JSONValue.Member(
             name: "remote", value: .array(
                 remote.map { call in
-                    let place = order.site.place(ofKind: "run", operation: call.operation, arguments: call.arguments)
+                    let place = order.runNode.place(ofKind: "run", operation: call.operation, arguments: call.arguments)
                     return .record([("operation", .string(call.operation)), ("args", call.arguments), ("on", .optional(place?.name))])
                 }))
         let weaker = (world.weakerGuarantees[RunFrame.key(report.path, report.item)] ?? []).map {

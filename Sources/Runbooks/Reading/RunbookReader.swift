@@ -26,7 +26,7 @@ package struct RunbookReader {
         runbook.parameters = reader.list("parameters").compactMap { ParameterReader(findings: findings).parameter($0) }
         runbook.vars = reader.arguments("vars")
         runbook.lock = reader.template("lock")
-        runbook.site = reader.template("local_node")
+        runbook.localNode = reader.template("local_node")
         runbook.timeout = reader.duration("timeout") ?? runbook.timeout
         runbook.onFailure = reader.choice("on_failure", FailurePolicy.self) ?? .abort
         runbook.preconditions = entries("preconditions", "pre", reader)

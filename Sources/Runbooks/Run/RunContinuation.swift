@@ -37,7 +37,7 @@ package struct RunContinuation {
         order.journal = journal
         order.memory = memory
         order.overrides = memory.overrides
-        order.site = journal.site
+        order.runNode = journal.runNode
         order.from = journal.header?["from"]?.string
         order.only = journal.header?["only"]?.string
         return order
@@ -90,5 +90,5 @@ extension RunMemory.Step {
 }
 
 extension Journal {
-    package var site: RunSite { RunSite(journaled: header?["local_node"]) }
+    package var runNode: RunNode { RunNode(journaled: header?["local_node"]) }
 }

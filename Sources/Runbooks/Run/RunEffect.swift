@@ -55,7 +55,11 @@ struct RunEffect: Sendable, Hashable {
 
 extension RunEngine {
     /// The effect of a step that completed (or went past its own point of no return); nil: none worth remembering.
-    func effect(of step: RunbookStep, output: JSONValue, _ frame: RunFrame, isIncomplete: Bool = false) -> RunEffect? {
+    ///
+    /// - Parameter arguments: Of a step that is about to start; otherwise the journal has them.
+    func effect(of step: RunbookStep, output: JSONValue, _ frame: RunFrame, isIncomplete: Bool = false, arguments: JSONValue? = nil)
+        -> RunEffect?
+    {
         var undo: OperationInvocation?
         var isEffect = false
         var operation: String?
@@ -64,7 +68,8 @@ extension RunEngine {
             operation = call.operation.value
             guard RunEngine.isMutating(call), !output.saysAlreadySo || isIncomplete else { return step.isPointOfNoReturn ? plain() : nil }
             isEffect = step.undo?.value != .nothing || step.isPointOfNoReturn || isIncomplete
-            undo = isIncomplete ? nil : undoing(step, call, output, frame)
+            let given: JSONValue = arguments ?? memory.steps[frame.key(step)]?.arguments ?? .object([])
+            undo = isIncomplete ? nil : undoing(step, OperationInvocation(call.operation.value, given, runID: order.runID), output, frame)
         case .manual:
             isEffect = step.undo?.value != .nothing
             if case .run(let call)? = step.undo?.value { undo = invocation(call, output: output, step, frame) }
@@ -84,14 +89,11 @@ extension RunEngine {
         }
     }
 
-    private func undoing(_ step: RunbookStep, _ call: OperationCall, _ output: JSONValue, _ frame: RunFrame) -> OperationInvocation? {
+    private func undoing(_ step: RunbookStep, _ done: OperationInvocation, _ output: JSONValue, _ frame: RunFrame) -> OperationInvocation? {
         switch step.undo?.value {
         case .nothing: return nil
         case .run(let undo): return invocation(undo, output: output, step, frame)
-        case .auto, nil:
-            let arguments = memory.steps[frame.key(step)]?.arguments ?? .object([])
-            let done = OperationInvocation(call.operation.value, arguments, runID: order.runID)
-            return OperationEffect.of(call.operation.value).compensation(done, output)
+        case .auto, nil: return OperationEffect.of(done.operation).compensation(done, output)
         }
     }
 
@@ -129,6 +131,8 @@ extension RunEngine {
                 continue
             }
             markTaken(by: step)
+            // Its outcome is asked for: by a resume when it gets there, and by `endOpenOperations`.
+            guard OpenOperation(key: key, step: step, order: order) == nil else { continue }
             guard let effect = RunEffect(step.effect, runID: order.runID), !key.hasPrefix("always.") else { continue }
             // A manual step that was completed speaks for its remote operations.
             if !key.hasPrefix("remote.") || ["", "failed", "warning"].contains(memory.steps[effect.key]?.outcome ?? "") { remember(effect) }

@@ -23,7 +23,7 @@ extension RunEngine {
         .record([
             ("id", .string(order.runID)), ("runbook", .string(order.main.name)), ("user", .string(order.user)),
             ("node", .string(order.host)), ("ssh", .bool(order.usesSSH || order.beganWithSSH)),
-            ("local_node", .optional(order.site.name)),
+            ("local_node", .optional(order.runNode.name)),
             ("started_at", .optional(Timestamp.adding(Double(result.startedAt) / 1000, to: "1970-01-01T00:00:00Z"))),
         ])
     }

@@ -49,7 +49,7 @@ extension RunEngine {
     ) async throws(RunStop) -> StepOutcome? {
         var request = request
         // A later attempt had its own key.
-        request.key = keyed(request.key, attempt: open.attempts)
+        request.key = Self.keyed(request.key, attempt: open.attempts)
         request.startedAt = open.startedAt
         if case .resume(let choice) = order.mode {
             if choice.skipsStep {
@@ -92,7 +92,7 @@ extension RunEngine {
     }
 
     /// Asks for the outcome until it is decided or a minute is over.
-    private func settled(_ request: StepRequest) async throws(RunStop) -> KeyOutcome {
+    func settled(_ request: StepRequest) async throws(RunStop) -> KeyOutcome {
         let end = world.now + min(60_000, request.timeout.inMilliseconds)
         while true {
             let outcome = try await halting { () async throws(RunHalt) in try await world.outcome(of: request) }
@@ -121,9 +121,10 @@ extension RunEngine {
                     try await world.sleep(milliseconds: step.retry.delay.duration.inMilliseconds)
                 }
             }
-            request.key = keyed(base, attempt: before + attempt)
+            request.key = Self.keyed(base, attempt: before + attempt)
             _ = try await start(
-                step, frame, operation: request.invocation.operation, arguments: request.invocation.arguments, attempt: before + attempt)
+                step, frame, operation: request.invocation.operation, arguments: request.invocation.arguments, attempt: before + attempt,
+                effect: effect(of: step, output: .object([]), frame, arguments: request.invocation.arguments))
             request.startedAt = memory.steps[key]?.startedAt ?? 0
             let refusal = try await prepare(step, frame)
             let answer: Result<JSONValue, BastionError>
@@ -155,7 +156,7 @@ extension RunEngine {
     }
 
     /// The first attempt has the key of the step; each later one its own, so that a known failure is not answered again.
-    private func keyed(_ key: String, attempt: Int) -> String { attempt > 1 ? "\(key)/a\(attempt)" : key }
+    static func keyed(_ key: String, attempt: Int) -> String { attempt > 1 ? "\(key)/a\(attempt)" : key }
 
     private func called(_ request: StepRequest) async throws(RunStop) -> Result<JSONValue, BastionError> {
         try await halting { () async throws(RunHalt) in try await world.call(request) }

@@ -66,7 +66,7 @@ extension RunEngine {
     private func recall(_ step: RunbookStep, _ known: RunMemory.Step, _ frame: inout RunFrame) async throws(RunStop) {
         frame.outputs[step.id.value] = known.output
         var report = StepReport(phase: .step, path: frame.path(step), item: frame.item, kind: step.kind.name, operation: known.operation)
-        report.place = order.site.place(ofKind: step.kind.name, operation: known.operation, arguments: known.arguments)
+        report.place = order.runNode.place(ofKind: step.kind.name, operation: known.operation, arguments: known.arguments)
         report.outcome = known.outcome
         report.message = known.message
         report.output = known.output
@@ -141,7 +141,7 @@ extension RunEngine {
         let key = key ?? frame.key(step)
         let known = memory.steps[key]
         var report = StepReport(phase: phase, path: frame.path(step), item: frame.item, kind: step.kind.name, operation: operation)
-        report.place = order.site.place(ofKind: step.kind.name, operation: operation, arguments: arguments)
+        report.place = order.runNode.place(ofKind: step.kind.name, operation: operation, arguments: arguments)
         report.attempts = attempt
         report.startedAt = world.now
         await world.report(.started(report, title: step.title?.source ?? step.id.value))
@@ -219,7 +219,7 @@ extension RunEngine {
             ])
         var report = StepReport(
             phase: phase, path: frame.path(step), item: frame.item, kind: step.kind.name, operation: started?.operation)
-        report.place = order.site.place(ofKind: step.kind.name, operation: started?.operation, arguments: started?.arguments ?? .null)
+        report.place = order.runNode.place(ofKind: step.kind.name, operation: started?.operation, arguments: started?.arguments ?? .null)
         report.outcome = outcome
         report.message = message
         report.output = output

@@ -70,7 +70,7 @@ package final class RunEngine {
                     ("host", .string(order.host)), ("version", .string(order.version)),
                     ("overrides", .array(order.overrides.map { .string($0) })), ("from", .optional(order.from)),
                     ("only", .optional(order.only)),
-                ] + (order.usesSSH ? [("ssh", .bool(true))] : []) + (order.site.journaled.map { [("local_node", $0)] } ?? []))
+                ] + (order.usesSSH ? [("ssh", .bool(true))] : []) + (order.runNode.journaled.map { [("local_node", $0)] } ?? []))
         } else {
             try await write(
                 .resumed,
@@ -107,6 +107,7 @@ package final class RunEngine {
     // MARK: Deciding
 
     private func decide() async throws(RunStop) -> Decision {
+        if order.mode == .rollback || order.mode == .abort { try await endOpenOperations() }
         switch order.mode {
         case .rollback: return .failed(StepFailure(step: "rollback", .failed, "rolled back on request"), .rollback)
         case .abort: return .aborted

@@ -49,7 +49,7 @@ package struct RunOrder: Sendable {
     package var allowsExec = false
     /// `--ssh`. It is never taken from the journal: each command allows it anew.
     package var usesSSH: Bool = false
-    package var site: RunSite = .here
+    package var runNode: RunNode = .here
     /// What the steps need of machines, files and API tokens, as it was found before the run. These are preconditions too.
     package var needs: [JudgedEntry] = []
     package var stepwise = false

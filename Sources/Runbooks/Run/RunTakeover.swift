@@ -23,7 +23,7 @@ package struct RunTakeover {
             if !manual.remote.isEmpty { found.insert("ssh") }
             if !manual.exec.isEmpty { found.insert("exec") }
         }
-        if order.site != .here { found.insert("ssh") }
+        if order.runNode != .here { found.insert("ssh") }
         if !order.overrides.isEmpty { found.insert("overrides") }
         if steps.contains(where: { $0.context != nil }) || order.journal.lines.contains(where: { RunTakeover.hasContext(line: $0) }) {
             found.insert("another cluster")
@@ -35,7 +35,7 @@ package struct RunTakeover {
     package var inputs: [String] {
         let memory: RunMemory = order.memory
         var lines: [String] = order.params.filter { !$0.value.isNull }.map { "parameter \($0.key)=\($0.value.plainText)" }.sorted()
-        if let site = order.site.journaled { lines.append("local node \(site.plainText)") }
+        if let runNode = order.runNode.journaled { lines.append("local node \(runNode.plainText)") }
         lines += order.overrides.map { "override \($0)" }
         lines += memory.vars.values.flatMap { $0.members ?? [] }.map { "variable \($0.name)=\($0.value.plainText)" }.sorted()
         lines += memory.items.map { "loop \($0.key): \($0.value.map { RunTakeover.text(ofItem: $0) }.joined(separator: ", "))" }.sorted()

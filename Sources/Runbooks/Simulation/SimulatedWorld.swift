@@ -51,7 +51,17 @@ package final class SimulatedWorld: RunWorld {
 
     // MARK: RunWorld
 
-    package func state(context: String?) -> Result<JSONValue, BastionError> {
+    package func state(context: String?) async -> Result<JSONValue, BastionError> {
+        if let context, states[context] == nil, let liveRead {
+            let export: OperationInvocation = OperationInvocation("state.export", .object([]), runID: "plan")
+            let request: StepRequest = StepRequest(
+                step: "plan", item: nil, invocation: export, key: "", timeout: .seconds(10), context: context, isMutating: false,
+                overrides: [])
+            switch await liveRead(request) {
+            case .success(let document): states[context] = SimulatedState(document)
+            case .failure(let error): return .failure(error)
+            }
+        }
         makeContext(context ?? "")
         return .success(states[context ?? ""]?.document ?? .object([]))
     }

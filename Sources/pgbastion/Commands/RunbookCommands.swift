@@ -93,7 +93,7 @@ private struct RunbookSession {
         }
         if arguments.flag("ssh") {
             runner.ssh = try SSHDestinations(hosts: arguments.list("ssh_host"))
-            runner.siteNode = arguments.text("on")
+            runner.localNodeName = arguments.text("on")
         } else if !arguments.list("ssh_host").isEmpty || arguments.text("on") != nil {
             throw BastionError(.usage, "\(arguments.text("on") == nil ? "--ssh-host" : "--on") needs --ssh")
         }

@@ -131,7 +131,7 @@ import Testing
             \(Self.stopping)
             """
         var order = try order(ssh: true, steps: steps)
-        order.site = .machine(node: "node3", address: nil, relaysRequests: false)
+        order.runNode = .machine(node: "node3", address: nil, relaysRequests: false)
         let text = try await RunPlan.make(order, state: try BuiltinState.healthy.document()).text
         for line in [
             "backup.create  (on node3)", "pause for=1h  (on the cluster)", "machine.stop node=node2  (on node2)",

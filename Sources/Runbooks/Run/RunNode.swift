@@ -2,7 +2,7 @@ import ClusterModel
 import Operations
 
 /// The machine whose files a run means: where its backups, restores and `local.…` are (decision 0073).
-package enum RunSite: Sendable, Hashable {
+package enum RunNode: Sendable, Hashable {
     /// The machine on which the run is executed.
     case here
     /// A node's machine, through ssh. If it relays requests, the cluster is asked through its daemon's socket, which needs no context.
@@ -10,7 +10,7 @@ package enum RunSite: Sendable, Hashable {
     /// This machine is no node, and the run may not use ssh. Only `backup.create` works, through the API.
     case none
 
-    /// A run that has no `local_node` in its journal began on its site.
+    /// A run that has no `local_node` in its journal began on its local node.
     init(journaled: JSONValue?) {
         guard let node = journaled?["node"]?.string else {
             self = .here
@@ -70,10 +70,10 @@ package enum StepPlace: Sendable, Hashable {
 
 extension Runbook {
     /// The node that its `local_node` names: of a list, the first.
-    package func siteNode(params: [String: JSONValue]) -> String? {
-        guard let site else { return nil }
+    package func localNodeName(params: [String: JSONValue]) -> String? {
+        guard let localNode else { return nil }
         let value: JSONValue = RunFrame(runbook: self, params: params).scope(.object([]), run: .object([])).value(
-            of: ValueTemplate(.text(site)))
+            of: ValueTemplate(.text(localNode)))
         return (value.elements?.first ?? value).string
     }
 }

@@ -4,7 +4,7 @@ import Operations
 import Recovery
 
 /// What a run asks of the program on a node's machine. Requests and answers hold secrets, so they travel on standard input and output.
-enum SiteRequest: Codable, Sendable {
+enum RunNodeRequest: Codable, Sendable {
     struct Call: Codable, Sendable {
         var operation: String
         /// JSON, as are the other arguments here. Their keys are not ours to rename.
@@ -45,7 +45,7 @@ enum SiteRequest: Codable, Sendable {
         get throws(BastionError) {
             let body: String = #"""
                 command -v pgbastion >/dev/null || return 0
-                pgbastion \#(SiteService.argument) <"$work/payload" ||
+                pgbastion \#(RunNodeService.argument) <"$work/payload" ||
                     { status=$?; [ $status != 64 ] || echo "this step needs pgbastion 1.2.0 or later on $node" >&2; exit $status; }
                 """#
             do { return MachineScript(body: body, payload: try JSONEncoder().encode(self) + [0x0A]) } catch {

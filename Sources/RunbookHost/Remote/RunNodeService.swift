@@ -10,25 +10,25 @@ import Operations
 import Recovery
 import Runbooks
 
-/// The node's side of a `SiteRequest`: a line of JSON in, a line of JSON out, and notes on standard error.
-package enum SiteService {
+/// The node's side of a `RunNodeRequest`: a line of JSON in, a line of JSON out, and notes on standard error.
+package enum RunNodeService {
     /// The argument with which the program serves one request.
-    package static let argument: String = "__site-request"
+    package static let argument: String = "__node-request"
 
     private static let path: String = NodeConfiguration.defaultPath
 
     package static func serve() async -> Int32 {
         let answer: JSONValue
         do throws(BastionError) { answer = ["value": try await perform(try request())] } catch {
-            var envelope = OperationEnvelope(kind: "error", capturedAt: "", requestID: .random("site-"))
+            var envelope = OperationEnvelope(kind: "error", capturedAt: "", requestID: .random("node-"))
             envelope.error = error
             answer = ["error": envelope.value["error"] ?? .null]
         }
         return write(line: answer.jsonText, to: STDOUT_FILENO) ? 0 : ErrorCode.io.exitStatus
     }
 
-    private static func request() throws(BastionError) -> SiteRequest {
-        do { return try JSONDecoder().decode(SiteRequest.self, from: Data((readLine() ?? "").utf8)) } catch {
+    private static func request() throws(BastionError) -> RunNodeRequest {
+        do { return try JSONDecoder().decode(RunNodeRequest.self, from: Data((readLine() ?? "").utf8)) } catch {
             throw BastionError(.invalidRequest, "cannot read the request", hint: "use the same version of pgbastion on both machines")
         }
     }
@@ -47,7 +47,7 @@ package enum SiteService {
         LocalExecutor(configurationPath: { _ in path }, connect: connect, note: { write(line: $0, to: STDERR_FILENO) })
     }
 
-    private static func perform(_ request: SiteRequest) async throws(BastionError) -> JSONValue {
+    private static func perform(_ request: RunNodeRequest) async throws(BastionError) -> JSONValue {
         switch request {
         case .ping: return .null
         case .state(let node):
@@ -69,7 +69,7 @@ package enum SiteService {
         }
     }
 
-    private static func perform(_ wanted: SiteRequest.LocalOperation) async throws(BastionError) -> JSONValue {
+    private static func perform(_ wanted: RunNodeRequest.LocalOperation) async throws(BastionError) -> JSONValue {
         for (name, value) in wanted.environment { setenv(name, value, 1) }
         var call = OperationInvocation(wanted.name, try JSONParser.parse(Array(wanted.arguments.utf8)), runID: wanted.runID)
         guard !wanted.isDryRun else {

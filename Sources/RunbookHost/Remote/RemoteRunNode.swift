@@ -4,18 +4,18 @@ import Operations
 import Recovery
 import Runbooks
 
-/// A node's machine as the site of a run on another machine (decision 0073). It also relays requests to that node's daemon.
-struct RemoteSite: OperationInvoker {
+/// A node's machine as the local node of a run on another machine (decision 0073). It also relays requests to that node's daemon.
+struct RemoteRunNode: OperationInvoker {
     let machine: NodeMachine
-    /// The node's version does not serve a `SiteRequest`. Its backup commands are enough for the upgrade runbooks.
+    /// The node's version does not serve a `RunNodeRequest`. Its backup commands are enough for the upgrade runbooks.
     var isOlderVersion: Bool = false
 
     /// For the repository of `backup.setup`, which stores them.
     private static let credentialVariables: [String] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]
 
     /// For a request that changes nothing on the machine.
-    func ask(_ request: SiteRequest, timeout: Duration = .seconds(120)) async throws(BastionError) -> JSONValue {
-        try SiteRequest.answer(in: try await machine.read(try request.script, timeout: timeout), node: machine.node)
+    func ask(_ request: RunNodeRequest, timeout: Duration = .seconds(120)) async throws(BastionError) -> JSONValue {
+        try RunNodeRequest.answer(in: try await machine.read(try request.script, timeout: timeout), node: machine.node)
     }
 
     func settings() async throws(BastionError) -> PeerSettings {
@@ -24,13 +24,13 @@ struct RemoteSite: OperationInvoker {
 
     func state() async throws(BastionError) -> JSONValue {
         do throws(BastionError) { return try await ask(.state(node: machine.node)) } catch {
-            guard error.checks.first?.id == SiteRequest.installedCheck else { throw error }
+            guard error.checks.first?.id == RunNodeRequest.installedCheck else { throw error }
             return try LocalStateReader.stateOfBareMachine(named: machine.node)
         }
     }
 
     func invoke(_ call: DaemonCall) async throws(BastionError) -> OperationEnvelope {
-        let request: SiteRequest.Call = SiteRequest.Call(
+        let request: RunNodeRequest.Call = RunNodeRequest.Call(
             operation: call.operation, input: call.input.jsonText, requestID: call.requestID, idempotencyKey: call.idempotencyKey,
             isDryRun: call.dryRun, waitLimit: call.waitLimit, timeout: call.timeout, overrides: call.overrides, runID: call.runID,
             fencing: call.fencing)
@@ -67,10 +67,10 @@ struct RemoteSite: OperationInvoker {
         for name in call.operation == DataBackupOperations.setup.name ? Self.credentialVariables : [] {
             environment[name] = ExternalTool.variable(name)
         }
-        let operation: SiteRequest.LocalOperation = SiteRequest.LocalOperation(
+        let operation: RunNodeRequest.LocalOperation = RunNodeRequest.LocalOperation(
             name: call.operation, arguments: call.arguments.jsonText, reports: reports, environment: environment, isDryRun: isDryRun,
             runID: call.runID, fencing: fencing)
-        return try SiteRequest.operation(operation).script
+        return try RunNodeRequest.operation(operation).script
     }
 
     /// Status 2 is a finding, not a failure.
@@ -98,7 +98,7 @@ struct RemoteSite: OperationInvoker {
             machine.console.note("  \(line)")
         }
         guard !isOlderVersion else { return OperationResult(text: "", data: try OperationEnvelope(parsing: Array(output.text.utf8)).get()) }
-        let answer: JSONValue = try SiteRequest.answer(in: output, node: machine.node)
+        let answer: JSONValue = try RunNodeRequest.answer(in: output, node: machine.node)
         let lines: [String] = (answer["text"]?.string ?? "").split(separator: "\n").map { VisibleText.line(String($0)) }
         return OperationResult(text: lines.joined(separator: "\n"), data: answer["data"] ?? .object([]))
     }
