@@ -63,7 +63,7 @@ steps:
           instructions: "On ${name}: `systemctl stop pgbastion`. Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack stop-other`."
           remote: [ { run: machine.stop, with: { node: "${name}" } } ]
           simulate: [ { path: "local.members[name=${name}].reachable", set: false } ]
-        undo: none
+        undo: { run: machine.start, with: { node: "${name}" } }
   - id: stop
     when: { path: local.daemon_running, equals: true }
     manual:
@@ -71,7 +71,7 @@ steps:
       remote: [ { run: machine.stop, with: { node: "${vars.here}" } } ]
       done_when: { check: service.stopped }
       simulate: [ { path: local.daemon_running, set: false } ]
-    undo: none
+    undo: { run: machine.start, with: { node: "${vars.here}" } }
   - id: all-stopped
     title: No member runs, also none that is missing from the list of nodes
     wait: { until: { check: members.unreachable }, timeout: 2m }
