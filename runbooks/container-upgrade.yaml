@@ -15,11 +15,25 @@ vars:
   first_primary: "${state.primary.name}"
 timeout: 4h
 preconditions:
-  - { id: healthy, check: cluster.healthy, hint: "Run `pgbastion doctor`." }
+  # A run begins only with a healthy cluster, but may be resumed while the node that it has drained is down.
+  - id: healthy
+    that:
+      any:
+        - { check: cluster.healthy }
+        - all:
+            - { path: "nodes[*]", some: { healthy: { equals: false }, drained: { equals: true } } }
+            - { path: "nodes[*]", none: { healthy: { equals: false }, drained: { equals: false } } }
+    message: "the cluster is not healthy"
+    hint: "Run `pgbastion doctor`."
+  - id: drained-healthy
+    that: { path: "nodes[*]", none: { healthy: { equals: false }, drained: { equals: true } } }
+    message: "a drained node is not healthy"
+    recheck: false
+    hint: "Run `pgbastion doctor`."
   - { id: not-paused, check: not_paused, hint: "Run `pgbastion resume` first." }
   - { id: idle, check: no_operation_in_progress, hint: "See `pgbastion ops`." }
-  - { id: spare-voter, check: raft.failures_tolerated, hint: "A restart would lose the quorum. Add a node first." }
-  - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, hint: "Run `pgbastion upgrade-check`." }
+  - { id: spare-voter, check: raft.failures_tolerated, recheck: false, hint: "A restart would lose the quorum. Add a node first." }
+  - { id: ready, check: upgrade.ready, with: { to: "${params.to}" }, recheck: false, hint: "Run `pgbastion upgrade-check`." }
 steps:
   - id: checklist
     call: { runbook: pre-upgrade, params: { to: "${params.to}" } }

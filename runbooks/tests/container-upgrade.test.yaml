@@ -15,6 +15,11 @@ cases:
     patch: [ { path: "nodes[name=node3].healthy", set: false } ]
     params: { to: "1.1.0", target: node2 }
     expect: { status: failed, exit: 3, failed_check: healthy, steps: [] }
+  - name: a drained node must be healthy too
+    state: builtin:healthy-3
+    patch: [ { path: "nodes[name=node3].healthy", set: false }, { path: "nodes[name=node3].drained", set: true } ]
+    params: { to: "1.1.0", target: node2 }
+    expect: { status: failed, exit: 3, failed_check: drained-healthy, steps: [] }
   - name: a paused cluster is refused
     state: builtin:healthy-3
     patch:
@@ -79,6 +84,23 @@ cases:
       executed_once: [ drain, undrain ]
       final:
         - { check: versions.all, with: { to: "1.1.0" } }
+  - name: a run is resumed while the drained node is down
+    state: builtin:healthy-3
+    params: { to: "1.1.0", target: node2 }
+    faults:
+      - { step: replace, patch: [ { path: "nodes[name=node3].healthy", set: false } ] }
+      - { step: replace, crash: after }
+      - { step: back, patch: [ { path: "nodes[name=node3].healthy", set: true } ] }
+    resume: true
+    expect: { status: succeeded }
+  - name: a run is not resumed while another node is down
+    state: builtin:healthy-3
+    params: { to: "1.1.0", target: node2 }
+    faults:
+      - { step: drain, patch: [ { path: "nodes[name=node2].healthy", set: false } ] }
+      - { step: drain, crash: after }
+    resume: true
+    expect: { status: interrupted, exit: 3, failed_check: healthy }
   - name: three nodes are replaced one by one
     on: sandbox
     setup: [ { run: sandbox.load } ]
