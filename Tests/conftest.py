@@ -51,5 +51,5 @@ def lab(request, program):
 
 @pytest.fixture
 def desk(lab):
-    """The operator's workstation. `lab.cluster` gives it a context."""
-    return lab.add_workstation()
+    """`lab.workstation`, booted before the nodes, so that `lab.cluster` gives it a context."""
+    return lab.workstation

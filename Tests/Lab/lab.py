@@ -42,7 +42,7 @@ class Lab:
         self.cluster_name = "main"
         self.is_synchronous = True
         self.machines: list[Machine] = []
-        self.workstation: Workstation | None = None
+        self._workstation: Workstation | None = None
         self.watchers: list[Watcher] = []
         self.writers: list[Writer] = []
         self.ledger = Ledger()
@@ -114,16 +114,27 @@ class Lab:
             self.watchers[-1].start()
         if boot:
             machine.power_on()
-        if boot and self.workstation:
+        if boot and self.has_workstation:
             self.workstation.admit_to(machine)
         return machine
 
-    def add_workstation(self) -> Workstation:
-        """Before any other machine. The nodes' API then listens on the network."""
-        workstation = self.machine("desk", number=200, watched=False, kind=Workstation)
-        workstation.prepare()
-        self.workstation = workstation
-        return workstation
+    @property
+    def has_workstation(self) -> bool:
+        return self._workstation is not None
+
+    @property
+    def workstation(self) -> Workstation:
+        """The operator's machine. It boots on first use, and is admitted to every running machine and every later one.
+
+        Nodes that are configured afterwards open their API to it, and `cluster` gives it a context. It reaches earlier ones with `--on`.
+        """
+        if not self._workstation:
+            others = [machine for machine in self.machines if machine.is_on]
+            self._workstation = self.machine("desk", number=200, watched=False, kind=Workstation)
+            self._workstation.prepare()
+            for machine in others:
+                self._workstation.admit_to(machine)
+        return self._workstation
 
     def nodes(self, size: int) -> list[Machine]:
         """The machines node1 to node`size`. Missing ones are added."""
@@ -155,7 +166,7 @@ class Lab:
             run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
         script = """set -e; umask 077; mkdir -p .ssh; cd .ssh; cat >id_ed25519; ssh-keygen -y -f id_ed25519 >authorized_keys
             printf 'StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n' >config"""
-        for machine in machines or [machine for machine in self.machines if machine is not self.workstation]:
+        for machine in machines or [machine for machine in self.machines if machine is not self._workstation]:
             for user in users:
                 machine.run(script, user=user, stdin=key.read_text(), log=False)
             if isinstance(machine, Workstation):
@@ -168,7 +179,7 @@ class Lab:
 
     def configure(self, machine: Machine, join: Machine | None = None, settings: dict[str, str] | None = None) -> None:
         """Runs `config init` to bootstrap, or to join the cluster of `join`, and leaves files of the operator beside the product's."""
-        settings = _slower_timing() | ({"api.bind_address": "0.0.0.0"} if self.workstation else {}) | (settings or {})
+        settings = _slower_timing() | ({"api.bind_address": "0.0.0.0"} if self.has_workstation else {}) | (settings or {})
         self.cluster_name = settings.get("cluster.name", self.cluster_name)
         self.is_synchronous &= settings.get("synchronous.mode") != "off"
         options = f"--join {join.address} --token-file -" if join else "--bootstrap"
@@ -189,7 +200,7 @@ class Lab:
             node.run("systemctl enable --now pgbastion")
         self.wait_healthy(nodes)
         self.expect_no_failover(nodes)
-        if self.workstation:
+        if self.has_workstation:
             self.workstation.add_context(nodes)
         return nodes
 

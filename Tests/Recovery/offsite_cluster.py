@@ -1,6 +1,7 @@
 """A cluster that keeps off-site what docs/disaster-recovery.md asks for: data in pgBackRest, state backups in /store/state."""
 
 from Lab import wait
+from Lab.workstation import Workstation
 
 PAGE = "docs/disaster-recovery.md"
 DATA = "/var/lib/postgresql/15/main"
@@ -34,7 +35,7 @@ def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
     base_backup(first)
     lab.wait_healthy(nodes)
     nodes[-1].run("pgbastion backup")
-    if lab.workstation:
+    if lab.has_workstation:
         lab.workstation.add_context(nodes)
     return nodes
 
@@ -61,5 +62,6 @@ def destroy(lab):
     """Destroys every machine but the workstation, the primary last, so that no replica is promoted meanwhile."""
     primary = lab.primary()
     archive_wal(primary)
-    for machine in sorted(set(lab.machines) - {lab.workstation}, key=lambda machine: machine is primary):
+    others = [machine for machine in lab.machines if not isinstance(machine, Workstation)]
+    for machine in sorted(others, key=lambda machine: machine is primary):
         machine.destroy()

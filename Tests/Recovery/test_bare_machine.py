@@ -112,7 +112,7 @@ def test_drill(lab):
     lab.follow(PAGE, "Measure RTO and RPO with a drill")
     node2.run("systemctl is-active pgbastion-drill.timer && systemctl start pgbastion-drill.service")
     wait("the timer's drill reports an RPO", 30, lambda: "RPO" in node2.journal("--unit=pgbastion-drill"))
-    node2.run("pgbastion runbook run backup-drill -p data=true")
+    lab.workstation.run("pgbastion runbook run backup-drill -p data=true --ssh --on node2")
 
     host = lab.machine("backup1")
     host.write("/etc/pgbackrest.conf", PGBACKREST)

@@ -11,18 +11,22 @@ pytestmark = pytest.mark.recovery
 
 
 def follow_runbook(lab, machine, arguments, confirm):
-    """Runs a runbook in the background, types its instructions on a second terminal, and resumes it as it says."""
+    """Runs a runbook in the background, types its instructions on a second terminal, and resumes it as it says.
+
+    It has no `--ssh`, so a runbook for a cluster that does not work must run on a node.
+    """
     options = "--yes" + "".join(f" --confirm {word}" for word in ("main", *confirm))
     command, followed = f"pgbastion runbook run {arguments}", set()
+    log = machine.run("echo ~/run.log", log=False).strip()
 
     def news():
-        output = machine.read("/root/run.log")
+        output = machine.read(log)
         instructions = [found for found in re.findall(r"On (node\d): (`.*)\n", output) if found not in followed]
         return (output, instructions) if instructions or "run exited with" in output else None
 
     for _ in range(20):
         if command:
-            machine.write("/root/run.log", "")
+            machine.run(": >run.log", log=False)
             machine.run(f"({command} {options}; echo run exited with $?) >run.log 2>&1 </dev/null &")
         output, instructions = wait("the run's next instruction, or its end", 300, news)
         lab.log(output)
@@ -148,12 +152,12 @@ def test_older_metadata_and_corrupted_primary(lab):
     expect(lab.primary() is nodes[1], "node2 is not the primary")
 
 
-def test_runbook_rejoin_node(lab):
+def test_runbook_rejoin_node(lab, desk):
     nodes = lab.cluster(3)
     lab.write(10)
     nodes[2].run("systemctl stop pgbastion")
     nodes[0].run("pgbastion wait 'nodes[name=node3].healthy=false'")
-    follow_runbook(lab, nodes[0], "rejoin-node -p node=node3 -p address=10.0.1.3", confirm=["node3"])
+    follow_runbook(lab, desk, "rejoin-node -p node=node3 -p address=10.0.1.3", confirm=["node3"])
     lab.wait_healthy(nodes)
 
 
