@@ -7,11 +7,11 @@ import shlex
 from Lab import expect
 
 RESULT_MARK = "runbook result:"
+KILLS_MARK = "runbook kills:"
+HELD = 7
 
-# Kills the runner once in every step, right after the step was journaled, and resumes it.
+# Kills the runner once in every step, right after the step was journaled, and resumes it. Exits with the status of the run.
 KILL_LOOP = r"""
-runs=${runs:-/var/lib/pgbastion/runs}
-before=$(ls $runs 2>/dev/null)
 started() {
     jq -r 'select(.kind == "step_started") | input_filename + .key' $runs/*-$name-*/journal.jsonl 2>/dev/null | sort -u | wc -l
 }
@@ -19,7 +19,6 @@ has_grown() {
     for journal in $runs/*-$name-*/journal.jsonl; do [ -e $journal ] && ! [ $journal -ot .polled ] && echo >.polled && return; done
     return 1
 }
-command="run $arguments"
 for _ in $(seq 200); do
     seen=$(started)
     eval "exec pgbastion runbook $command $options" &
@@ -29,17 +28,41 @@ for _ in $(seq 200); do
     wait $!
     status=$?
     [ $status = 137 ] || exit $status
-    command="resume $(ls $runs | grep -vxF "$before")"
+    journal=$(ls -t $runs/*-$name-*/journal.jsonl | head -n 1)
+    command="resume $(basename $(dirname $journal))"
     echo "killed; continuing with: $command"
-    ! tail -n 1 $runs/${command#resume }/journal.jsonl | grep -q '"kind":"ended"' || exit 0
+    status=$(tail -n 1 $journal | jq 'select(.kind == "ended") | .exit' 2>/dev/null)
+    [ -z "$status" ] || exit $status
 done
 exit 1
+"""
+
+# Kills the runner $delay seconds after $count lines of its journal match $pattern. A run that is held has ended by itself.
+# Without $delay, its journal cannot grow from then on, as on a full disk: it exits when the step is done, without recording that.
+KILL_ONCE = r"""
+before=$(ls $runs 2>/dev/null)
+eval "exec pgbastion runbook run $arguments" &
+until run=$(ls $runs 2>/dev/null | grep -vxF "$before") && [ -e $runs/$run/journal.jsonl ]; do
+    kill -0 $! || exit 1
+    sleep 0.02
+done
+while ((count > 0)); do
+    if read -r line; then [[ $line =~ $pattern ]] && ((count--)); else kill -0 $! 2>/dev/null && sleep 0.01 || break; fi
+done <$runs/$run/journal.jsonl
+if [ "$delay" ]; then
+    sleep $delay
+    kill -KILL $! 2>/dev/null
+else
+    prlimit --pid $! --core=0 --fsize=$(stat --format=%s $runs/$run/journal.jsonl)
+fi
+wait
 """
 
 
 def last_run(machine, name):
     """The id and the journal of the newest run of a runbook."""
-    run = sorted(path.name for path in machine.path(machine.runs).glob(f"*-{name}-*"))[-1]
+    journals = machine.path(machine.runs).glob(f"*-{name}-*/journal.jsonl")
+    run = max(journals, key=lambda path: path.stat().st_mtime_ns).parent.name
     return run, [json.loads(line) for line in machine.read(f"{machine.runs}/{run}/journal.jsonl").splitlines()]
 
 
@@ -56,20 +79,64 @@ def report(machine, name, expected="succeeded", result=None):
     return manual
 
 
-def run_unattended(machine, arguments, confirm=None, kills=False):
-    """One command and no manual step, as its plan has said. `confirm` lists the words to type. `kills` kills the runner in every step."""
-    name, options = arguments.split()[0], "--ssh --yes" + "".join(f" --confirm {word}" for word in (confirm or "").split())
-    plan = json.loads(machine.run(f"pgbastion runbook plan {arguments} --ssh -o json 2>/dev/null", check=False, log=False, timeout=600))
+def plan_of(machine, arguments):
+    plan = json.loads(machine.run(f"pgbastion runbook plan {arguments} -o json 2>/dev/null", check=False, log=False, timeout=600))
+    return plan.get("data") or plan
+
+
+def consent(confirm):
+    """The options that answer every question. `confirm` lists the words to type."""
+    return "--yes" + "".join(f" --confirm {word}" for word in (confirm or "").split())
+
+
+def assignments(**values):
+    return "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in values.items())
+
+
+def run_unattended(machine, arguments, confirm=None, kills=False, holds=None, manual=0, access="--ssh"):
+    """Runs a runbook to its end, as its plan has said. `confirm` lists the words to type. `kills` kills the runner in every step.
+
+    `holds` maps the steps that must wait for an acknowledgement, in order, to a function that does their work. `manual` is the number of
+    further steps that are left to a person. `access` has the options for ssh, which every command needs.
+    """
+    name, holds = arguments.split()[0], holds or {}
+    plan, options = plan_of(machine, f"{arguments} {access}"), f"{access} {consent(confirm)}"
+
+    def execute(command, status):
+        loop = assignments(name=name, command=command, options=options, runs=machine.runs) + KILL_LOOP
+        output = machine.run(loop if kills else f"pgbastion runbook {command} {options}", check=False, timeout=1200 if kills else 900)
+        expect(output.status == status, f"exit status {output.status} instead of {status}: runbook {command}\n{output}")
+        return output
+
+    command, output = f"run {arguments}", ""
+    for step, work in holds.items():
+        output += execute(command, HELD)
+        run, journal = last_run(machine, name)
+        expect((journal[-1]["status"], journal[-1]["step"]) == ("held", step), f"{name} does not wait at {step}: {journal[-1]}")
+        work()
+        command = f"resume {run} --ack {step}"
+    output += execute(command, 0)
+    _, journal = last_run(machine, name)
+    expect(report(machine, name) == len(holds) + manual, f"{name} did not have {len(holds) + manual} manual steps")
+    expect_agreement(plan, journal)
     if kills:
-        values = {"name": name, "arguments": arguments, "options": options, "runs": machine.runs}
-        output = machine.run(" ".join(f"{key}={shlex.quote(value)}" for key, value in values.items()) + KILL_LOOP, timeout=1200)
-        steps = {line["key"] for line in last_run(machine, name)[1] if line["kind"] == "step_started"}
-        expect(output.count("killed; continuing") >= min(3, len(steps) // 3), "the runner was not killed")
-    else:
-        output = machine.run(f"pgbastion runbook run {arguments} {options}", timeout=900)
-    expect(report(machine, name) == 0, f"{name} had a manual step")
-    expect_agreement(plan.get("data") or plan, last_run(machine, name)[1])
+        count, steps = output.count("killed; continuing"), {line["key"] for line in journal if line["kind"] == "step_started"}
+        expect(count >= min(3, len(steps) // 3), "the runner was not killed")
+        print(KILLS_MARK, name, count, len(steps), flush=True)
     return output
+
+
+def kill_in_step(machine, arguments, delay, number=1, key=""):
+    """Starts a run, and kills it in the `number`th step whose key begins with `key`. Returns the journal.
+
+    It is killed `delay` seconds into the step; with None, it dies when the step is done and not yet journaled.
+    """
+    pattern = f'"key":"{key}.*"kind":"step_started"'
+    values = assignments(arguments=arguments, runs=machine.runs, pattern=pattern, count=number, delay="" if delay is None else delay)
+    output = machine.run(values + KILL_ONCE, timeout=600, check=False, log=False)
+    machine.lab.log(f"{machine.name}# pgbastion runbook run {arguments}  # killed in step {key or number}, delay {delay}\n{output}")
+    expect(output.status == 0, f"the run did not start:\n{output}")
+    return last_run(machine, arguments.split()[0])[1]
 
 
 def expect_agreement(plan, journal):
@@ -98,5 +165,5 @@ def run_attended(machine, arguments):
 def run_until_held(machine, arguments):
     """Returns the id of a run that waits for an acknowledgement."""
     output = machine.run(f"pgbastion runbook run {arguments}", check=False, timeout=600)
-    expect(output.status == 7, f"the run is not held:\n{output}")
+    expect(output.status == HELD, f"the run is not held:\n{output}")
     return re.search(r"^run (\S+);", output, re.MULTILINE)[1]

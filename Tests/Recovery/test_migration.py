@@ -2,29 +2,18 @@
 
 import json
 import os
+import random
 import time
 
 import pytest
 from Lab import expect, pages, wait
 from Lab.marks import short
 from patroni_cluster import ACCESS_RULES, DATA, REPLICATION_PASSWORD, PatroniCluster, patroni_version
-from runbook_runs import KILL_LOOP, last_run, report, run_until_held
+from runbook_runs import kill_in_step, last_run, report, run_unattended
 
 pytestmark = [pytest.mark.migration, pytest.mark.alone]
 PAGE = "docs/migrating-from-patroni.md"
 RUNBOOK = "migrate-from-patroni"
-# Kills the runner as soon as a remote operation of $step has begun.
-KILL_AT_STEP = r"""
-runs=/var/lib/pgbastion/runs
-before=$(ls $runs 2>/dev/null)
-pgbastion runbook run migrate-from-patroni --ssh --yes &
-until run=$(ls $runs 2>/dev/null | grep -vxF "$before") && grep -qs "\"remote\.$step" $runs/$run/journal.jsonl; do
-    kill -0 $! || exit 1
-    sleep 0.02
-done
-sleep 0.$((RANDOM % 10))
-kill -KILL $!
-"""
 
 
 def start(lab, **options):
@@ -56,6 +45,13 @@ def finish(lab, cluster, label):
     expect(report(cluster.leader, RUNBOOK) == 1, "more than the verification was left to the operator")
     cluster.verify_migrated(label)
     return output
+
+
+def migrate_from(desk, cluster, kills=False):
+    holds = {"verify": lambda: cluster.traffic.verify("until the step verify")}
+    # Patroni's name for a node need not be a host name.
+    access = f"--ssh --ssh-host {cluster.names[0]}={cluster.leader.name}"
+    return run_unattended(desk, f"{RUNBOOK} --on {cluster.names[0]}", kills=kills, holds=holds, access=access)
 
 
 def configure_by_hand(cluster):
@@ -97,40 +93,36 @@ def test_rollback_then_migration_and_failover(lab):
     expect(node1.run("systemctl is-active patroni", check=False).status != 0, "Patroni started at boot")
 
 
-def test_killed_in_every_step(lab):
+@pytest.mark.runbooks
+def test_killed_in_every_step(lab, desk):
     """Also: names that are no DNS labels, two strict standbys, and no rule that admits the daemon."""
     dynamic = {"synchronous_mode_strict": True, "synchronous_node_count": 2}
     cluster = start(lab, names=("Pg_1.dc", "pg_2", "PG-3.dc"), dynamic=dynamic)
     change = json.dumps({"postgresql": {"pg_hba": ACCESS_RULES}})
     cluster.leader.run(f"curl -sf -u admin:rest-secret -X PATCH -d '{change}' http://localhost:8008/config >/dev/null")
     wait("the peer rule is gone", 60, lambda: not any("peer" in node.read(f"{DATA}/pg_hba.conf") for node in cluster.nodes))
-    variables = f"name={RUNBOOK} arguments={RUNBOOK} options='--ssh --yes'"
-    output = cluster.leader.run(variables + KILL_LOOP, timeout=1200, check=False)
+    output = migrate_from(desk, cluster, kills=True)
     expect(output.count("killed; continuing") >= 8, f"the runner was not killed:\n{output}")
-    # Killed in the step verify, it may not have waited there yet.
-    held = cluster.leader.run(f"pgbastion runbook resume {last_run(cluster.leader, RUNBOOK)[0]} --ssh --yes", check=False, timeout=600)
-    expect(held.status == 7 and "--ack verify" in held, f"the run does not wait at the step verify:\n{held}")
-    follow(lab, "Finish")
     cluster.verify_migrated("migration, killed in every step")
 
 
 @pytest.mark.runbooks
 def test_from_the_workstation(lab, desk):
     cluster = start(lab)
-    run = run_until_held(desk, f"{RUNBOOK} --on {cluster.leader.name} --ssh --yes")
-    desk.run(f"pgbastion runbook resume {run} --ssh --ack verify")
-    expect(report(desk, RUNBOOK) == 1, "more than the verification was left to the operator")
+    migrate_from(desk, cluster)
     cluster.verify_migrated("migration from the workstation")
 
 
-def test_rollback_from_every_step(lab):
+def test_rollback_from_every_step(lab, desk):
     cluster = start(lab)
-    for name in ("check-replica", "pause-patroni", "take-over-primary", "take-over-replica/node2", "take-over-replica/node3"):
-        cluster.leader.run(f"step={name}" + KILL_AT_STEP, timeout=600)
+    names = ("check-primary", "check-replica", "pause-patroni", "take-over-primary", "take-over-replica/node2", "take-over-replica/node3")
+    for name in names:
+        kill_in_step(desk, f"{RUNBOOK} --on {cluster.leader.name} --ssh --yes", delay=random.randrange(10) / 10, key=f"remote.{name}")
         began = time.monotonic()
-        follow(lab, "Roll back", status=1)
+        desk.run(f"pgbastion runbook rollback {last_run(desk, RUNBOOK)[0]} --ssh", check=False, timeout=600)
         expect(time.monotonic() - began < 110, f"the rollback from {name} has waited for a take-over to time out")
-        expect(last_run(cluster.leader, RUNBOOK)[1][-1]["status"] == "rolled_back", f"the run is not rolled back from {name}")
+        end = last_run(desk, RUNBOOK)[1][-1]
+        expect((end.get("status"), end.get("remaining")) == ("rolled_back", []), f"the run is not rolled back from {name}: {end}")
         cluster.verify_rolled_back(f"rollback from {name}")
 
 

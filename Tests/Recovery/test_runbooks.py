@@ -1,10 +1,12 @@
 """Every shipped runbook from the operator's workstation, with its effect checked from outside. test_upgrades.py has those for upgrades."""
 
 import functools
+import signal
 import time
 
 import pytest
 from Lab import expect, wait
+from Lab.machine import Machine, send
 from Lab.marks import short
 from offsite_cluster import CONFIGURATION, PGBACKREST, archive_wal, archiving_cluster, destroy
 from runbook_runs import last_run, report, run_attended, run_unattended, run_until_held
@@ -95,17 +97,45 @@ def test_incidents(lab, desk, run):
     desk.run("pgbastion wait 'nodes[name=node2].reachable=false' && pgbastion wait leader")
     run("failover -p target=node3", confirm="main node3")
     expect(lab.primary() is node3, "node3 is not the primary")
+    expect(failover_causes(desk)[0].startswith("requested by an operator"), "history does not say who wanted the failover")
 
 
-def test_maintenance_window(lab, desk):
+def failover_causes(desk):
+    """The newest first."""
+    return desk.run("""pgbastion history -o json | jq -r '.data.changes[] | select(.kind == "failover") | .reason'""").splitlines()
+
+
+def test_history_gives_the_cause_of_a_failover(lab, desk):
+    nodes = lab.cluster(3)
+    causes = []
+    for fault, cause in ((Machine.power_off, "its machine, network or daemon stopped answering"), (kill_guard, "the guard of")):
+        lab.write(10)
+        old = lab.primary()
+        fault(old)
+        wait("history lists the failover", 120, lambda: len(failover_causes(desk)) > len(causes), interval=1)
+        causes[:] = failover_causes(desk)
+        expect(cause in causes[0] and old.name in causes[0], f"the cause is given as {causes[0]!r}")
+        expect(causes[0] in desk.run("pgbastion history"), "the table lacks the cause")
+        old.power_on()
+        lab.wait_healthy(nodes)
+
+
+def kill_guard(node):
+    (guard,) = node.find("guard")
+    send(guard, signal.SIGKILL)
+
+
+def test_maintenance_window(lab, run):
     """A server that was stopped during the pause starts only after it."""
     nodes = lab.cluster(3)
     lab.write(10)
-    run_id = run_until_held(desk, "maintenance-window")
-    nodes[2].power_off()
-    nodes[2].power_on()
-    desk.run(f"pgbastion runbook resume {run_id} --ack work", timeout=600)
-    expect(report(desk, "maintenance-window") == 1, "the work was not a manual step")
+
+    def reboot():
+        expect(nodes[0].status()["paused"]["active"], "automatic failover is on during the window")
+        nodes[2].power_off()
+        nodes[2].power_on()
+
+    run("maintenance-window", holds={"work": reboot})
     lab.wait_healthy(nodes)
 
 
@@ -124,7 +154,7 @@ def test_patch_and_reboot(lab, desk, run):
     expect([kind for kind in kinds if kind != "bootstrap"] == ["switchover"], f"the primary has changed by {kinds}")
 
 
-def test_second_primary_is_stopped_by_its_guard(lab):
+def test_second_primary_is_stopped_by_its_guard(lab, desk):
     """That happens before anyone can type a command, so resolve-split-brain has nothing to do."""
     node3 = lab.machine("node3", watched=False)
     nodes = node1, _, _ = lab.cluster(3)
@@ -134,12 +164,12 @@ def test_second_primary_is_stopped_by_its_guard(lab):
     node3.run("psql -p 5434 -c 'SELECT pg_promote()'", user="postgres", check=False)
     wait("node3's server was stopped", 60, lambda: node3.sql("SELECT pg_postmaster_start_time()") != started)
     lab.wait_healthy(nodes)
-    expect(node1.run("pgbastion runbook run resolve-split-brain -p keep=node1 --confirm main", check=False).status == 3, "it ran")
+    expect(desk.run("pgbastion runbook run resolve-split-brain -p keep=node1 --confirm main", check=False).status == 3, "it ran")
     expect(lab.primary() is node1, "node1 is not the primary")
 
 
-def test_split_brain(lab, desk):
-    """While pgbastion is down everywhere, operators start two writable servers by hand. Then they restore the cluster state."""
+def split_brain(lab):
+    """While pgbastion is down everywhere, operators start writable servers on node1 and node3. Then they restore the cluster state."""
     node3 = lab.machine("node3", watched=False)
     nodes = node1, node2, _ = lab.cluster(3)
     lab.write(10)
@@ -161,7 +191,17 @@ def test_split_brain(lab, desk):
     node1.run("pgbastion wait split_brain=true")
     hint = "pgbastion runbook run resolve-split-brain -p keep=node3"
     wait("status names the runbook", 60, lambda: hint in node1.run("pgbastion status", check=False))
-    run_attended(desk, "resolve-split-brain -p keep=node1 --ssh --on node1")
+    return nodes
+
+
+@pytest.mark.parametrize("kills", [False, True], ids=["on_a_terminal", "killed"])
+def test_split_brain(lab, desk, kills):
+    nodes = node1, _, node3 = split_brain(lab)
+    arguments = "resolve-split-brain -p keep=node1 --on node1"
+    if kills:
+        run_unattended(desk, arguments, confirm="main node1", kills=True)
+    else:
+        run_attended(desk, f"{arguments} --ssh")
     outputs = {line["key"]: line.get("output") for line in last_run(desk, "resolve-split-brain")[1] if line["kind"] == "step_ended"}
     expect(any("guard_confirmation" in str(output) for output in outputs.values()), f"the fence was not proven: {outputs}")
     lab.wait_healthy(nodes)
@@ -309,21 +349,20 @@ def test_pitr(lab, run):
     expect(not any(lab.rows(node) & mistake for node in nodes), "rows after the target are back")
 
 
-def test_restore_from_backup(lab, desk):
+def test_restore_from_backup(lab, run):
     (old,) = archiving_cluster(lab, 1)
     lab.write(10)
     archive_wal(old)
     old.destroy()
     node = lab.machine("node1")
     node.write("/etc/pgbackrest.conf", PGBACKREST)
-    run_id = run_until_held(desk, "restore-from-backup -p node=node1 -p address=10.0.1.1 --ssh --on node1")
-    node.type("pgbastion pgconfig set archive_mode=off --override pgconfig.allowed")
-    desk.run(f"pgbastion runbook resume {run_id} --ssh --ack archive")
-    expect(report(desk, "restore-from-backup") == 1, "more than the choice of an archive was manual")
+    without_archive = functools.partial(node.type, "pgbastion pgconfig set archive_mode=off --override pgconfig.allowed")
+    run("restore-from-backup -p node=node1 -p address=10.0.1.1 --on node1", holds={"archive": without_archive})
     lab.wait_healthy([node])
 
 
-def test_blue_green_cutover(lab, desk):
+def blue_and_green(lab, desk):
+    """The only nodes of the cluster main and of its standby cluster green. The workstation has a context for each."""
     (blue,) = lab.cluster(1)
     lab.write(10)
     blue.run(f"echo 'host replication replicator 10.0.1.0/24 scram-sha-256' >>{HBA}")
@@ -335,7 +374,10 @@ def test_blue_green_cutover(lab, desk):
     green.write(SECRETS, blue.read(SECRETS), mode=0o600, owner="postgres")
     green.run("systemctl enable --now pgbastion && pgbastion wait 'nodes[name=node2].healthy=true' --timeout 2m")
     desk.add_context([green], name="green")
-    run_id = run_until_held(desk, "blue-green-cutover -p new_context=green -p target=node2 --confirm main --confirm green")
-    desk.run(f"pgbastion runbook resume {run_id} --ack redirect")
-    expect(report(desk, "blue-green-cutover") == 1, "more than moving the clients was manual")
+    return blue, green
+
+
+def test_blue_green_cutover(lab, desk, run):
+    _, green = blue_and_green(lab, desk)
+    run("blue-green-cutover -p new_context=green -p target=node2", confirm="main green", holds={"redirect": lambda: lab.write(10)})
     expect(lab.primary() is green, "the new cluster is not writable")

@@ -1,13 +1,14 @@
 """The upgrade runbooks under write load. They need the program of release d4b8510 in OLD_PROGRAM, which may be packed with xz."""
 
 import lzma
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 from Lab import expect, wait
 from Lab.marks import OLD_PROGRAM, needs_old_program
 from Lab.workstation import PACKAGE
-from runbook_runs import report, run_unattended
+from runbook_runs import run_unattended
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.runbooks, needs_old_program]
 NEW, OLD = "/opt/new", "/opt/old"
@@ -57,14 +58,16 @@ def test_upgrade_and_roll_back(lab, desk):
     run_unattended(operator, f"{upgrade} -p sha256={checksum}")
     expect_program(nodes, NEW)
     expect("upgrade finalize" in operator.run("pgbastion doctor upgrade", check=False), "doctor does not ask to finalize")
-    for node in reversed(nodes):
-        run_unattended(operator, f"rollback-node -p node={node.name} -p to={OLD_VERSION} -p binary={OLD}")
+    for node, kills in zip(reversed(nodes), (False, True, True), strict=True):
+        run_unattended(operator, f"rollback-node -p node={node.name} -p to={OLD_VERSION} -p binary={OLD}", kills=kills)
         lab.wait_healthy(nodes)
     expect_program(nodes, OLD)
+    run_unattended(operator, f"pre-upgrade -p to={version} -p binary={NEW}", kills=True)
     run_unattended(operator, f"rolling-upgrade -p to={version} -p binary={NEW}", kills=True)
     expect_program(nodes, NEW)
     operator.type("pgbastion upgrade finalize")
-    run_unattended(operator, f"post-upgrade-verify -p to={version}")
+    for kills in (False, True):
+        run_unattended(operator, f"post-upgrade-verify -p to={version}", kills=kills)
     rollback = f"rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD}"
     refused = operator.run(f"pgbastion runbook run {rollback} --ssh --yes", check=False)
     expect(refused.status != 0, "a rollback was accepted after the upgrade was finalized")
@@ -72,27 +75,25 @@ def test_upgrade_and_roll_back(lab, desk):
     expect(servers(nodes) == before, "a server was restarted or changed its role")
 
 
-def test_replace_containers(lab, desk):
+@pytest.mark.parametrize("kills", [False, True], ids=["undisturbed", "killed"])
+def test_replace_containers(lab, desk, kills):
     """A machine stands for the container: it is shut down, gets the new program, and boots with the same volumes."""
     nodes, version = old_cluster(lab)
-    operator, log_file = desk, f"/home/{desk.user}/run.log"
-    command = f"pgbastion runbook run container-upgrade -p to={version} -p target=node2 --yes"
-    operator.run(f"({command}; echo run exited with $?) >run.log 2>&1 </dev/null &")
+    arguments = f"container-upgrade -p to={version} -p target=node2"
+    running = ThreadPoolExecutor().submit(run_unattended, desk, arguments, kills=kills, manual=3, access="")
     waiting = list(nodes)
 
     def next_node():
-        log = operator.read(log_file)
-        return "run exited" in log or next((node for node in waiting if f"On the host of {node.name}:" in log), None)
+        journal = "".join(path.read_text() for path in desk.path(desk.runs).glob("*/journal.jsonl"))
+        keys = {"node1": "replace-last", "node2": "replace/node2", "node3": "replace/node3"}
+        return running.done() or next((node for node in waiting if f'{keys[node.name]}"' in journal), None)
 
-    while waiting:
-        node = wait("an instruction", 300, next_node)
-        expect(node in waiting, f"the run has ended early:\n{operator.read(log_file)}")
+    while waiting and (node := wait("an instruction", 300, next_node)) in waiting:
         waiting.remove(node)
         node.run(f"systemctl stop pgbastion && install {NEW} /usr/bin/pgbastion")
         node.power_off()
         node.power_on()
-    wait("the end of the run", 300, lambda: "run exited with" in operator.read(log_file))
-    lab.log(operator.read(log_file))
-    expect(report(operator, "container-upgrade") == 3, "not every container was replaced")
+    output = running.result(timeout=300)
+    expect(all(f"On the host of {node.name}:" in output for node in nodes), "an instruction was not shown")
     expect_program(nodes, NEW)
     expect(lab.primary() is nodes[1], "node2 is not the primary")
