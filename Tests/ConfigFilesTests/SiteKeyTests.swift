@@ -22,7 +22,7 @@ import Testing
     @Test func `what cannot work is refused or pointed out`() throws {
         #expect(errors(file(site: "two words")).first?.contains("a site name") == true)
         #expect(errors(file("sites: {manual: [a b]}")).first?.contains("a site name") == true)
-        #expect(errors(file(site: nil, "synchronous: {site: remote}")).first?.contains("needs node.site") == true)
+        #expect(try loaded(file(site: nil, "synchronous: {site: remote}")).warnings.contains { $0.description.contains("needs node.site") })
         let warnings = try loaded(file("synchronous: {site: remote, mode: \"off\"}")).warnings.map(\.description)
         #expect(warnings.contains { $0.contains("synchronous.site has no effect") })
     }

@@ -22,7 +22,9 @@ import Testing
         return try #require(leader.daemon.look { $0.view(now: leader.stamp, wallTime: 0) })
     }
 
-    private func loss(of site: String, _ sim: Simulation) throws -> SiteLoss { try #require(try view(sim).siteLosses?.first { $0.name == site }) }
+    private func loss(of site: String, _ sim: Simulation) throws -> SiteLoss {
+        try #require(try view(sim).siteLosses?.first { $0.name == site })
+    }
 
     private func listed(_ sim: Simulation) -> [String] { sim.leaderState?.synchronous.current?.members.map(\.node.rawValue) ?? [] }
 

@@ -30,7 +30,7 @@ extension ConfigurationReader {
     private func checkSites(_ configuration: NodeConfiguration) {
         guard let place = configuration.sites.synchronous, place != .any else { return }
         if configuration.node.site == nil {
-            collector.error(about: "synchronous.site", "synchronous.site: \(place.rawValue) needs node.site", hint: "set it on every node")
+            collector.warning(about: "synchronous.site", "synchronous.site needs node.site", hint: "set it on every node")
         }
         if configuration.synchronous.mode == .off {
             collector.warning(

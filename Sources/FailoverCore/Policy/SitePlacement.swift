@@ -40,7 +40,8 @@ package struct SitePlacement: Sendable {
 
     /// `synchronous.site` is `remote`, and a commit under this rule need not leave the primary's site.
     package func lacksRemoteConfirmation(_ rule: AckRule) -> Bool {
-        policy.synchronous == .remote && rule.members.count { !prefersConfirmation(from: $0.node, under: rule.primary.node) } >= rule.required
+        policy.synchronous == .remote
+            && rule.members.count { !prefersConfirmation(from: $0.node, under: rule.primary.node) } >= rule.required
     }
 
     /// SE16: with `sites.cascade`, no more replicas of a remote site are listed than a commit waits for. The earlier ones stay.

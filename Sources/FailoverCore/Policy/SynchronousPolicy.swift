@@ -40,7 +40,8 @@ package enum SynchronousPolicy {
             return nil
         }
         // D20: strict waits for as many as were asked for; fewer would be refused.
-        if mode == .strict && (required < state.synchronous.wanted || state.sitePlacement.lacksRemoteConfirmation(rule)) { return nil }
+        if mode == .strict && required < state.synchronous.wanted { return nil }
+        if mode == .strict && state.sitePlacement.lacksRemoteConfirmation(rule) { return nil }
         return .beginSyncChange(
             token: primary.token, generation: state.synchronous.generation + 1, mode: mode, rule: rule)
     }

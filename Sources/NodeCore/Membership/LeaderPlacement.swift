@@ -18,8 +18,9 @@ struct LeaderPlacement {
         let near = isOnPrimary ? others.filter { !SitePolicy.isRemote($0.site, from: site) } : []
         // If the primary's site has the majority, a remote leader would not outlive it, and would only put a long link into every lease.
         let isRemoteMajority = remote.count * 2 > voters.count
-        // A witness never has to hand over again.
-        let far = isRemoteMajority || isOnPrimary ? remote.filter { $0.kind == .witness } + remote.filter { $0.kind != .witness } : []
+        // A drained node may be about to go, and a witness never has to hand over again.
+        let staying = isRemoteMajority || isOnPrimary ? remote.filter { !$0.drained } : []
+        let far = staying.filter { $0.kind == .witness } + staying.filter { $0.kind != .witness }
         return (isRemoteMajority ? far + near : near + far).map { ServerID(rawValue: $0.memberID.rawValue) }
     }
 }

@@ -19,7 +19,8 @@ extension NamedCheck {
 
     /// - Parameter problem: What the loss would do; nil if the check passes.
     private static func loss(id: String, summary: String, problem: @escaping @Sendable (SiteLoss) -> String?) -> NamedCheck {
-        NamedCheck(id, summary, [ParameterDefinition(name: "site", kind: .text, help: "the site that is lost; without it, each")]) { asked in
+        NamedCheck(id, summary, [ParameterDefinition(name: "site", kind: .text, help: "the site that is lost; without it, each")]) {
+            asked in
             let losses = try asked.siteLosses()
             let problems = losses.compactMap { loss in
                 problem(loss).map { "the loss of \(loss.name) \($0) (\(loss.advice.joined(separator: "; ")))" }

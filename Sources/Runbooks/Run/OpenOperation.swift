@@ -31,7 +31,8 @@ struct OpenOperation {
     /// - Parameter state: nil if it cannot be read.
     func verdict(outcome: KeyOutcome, state: JSONValue?) -> Verdict {
         switch outcome {
-        case .finished(.success(let output)): return output.saysAlreadySo && !effect.isPointOfNoReturn ? .unchanged : .changed(output: output)
+        case .finished(.success(let output)):
+            return output.saysAlreadySo && !effect.isPointOfNoReturn ? .unchanged : .changed(output: output)
         case .finished(.failure(let error)): return error.code == .incomplete ? .unknown : .unchanged
         case .running, .unknown: return .unknown
         case .neverHeard:
@@ -62,7 +63,8 @@ extension RunEngine {
                 try await record(step, frame, key: open.key, outcome: "adopted", output: output, message: "", effect: remember(open.effect))
             case .unknown:
                 let message = "the outcome of the operation is unknown; it counts as done"
-                try await record(step, frame, key: open.key, outcome: "failed", output: .null, message: message, effect: remember(open.effect))
+                try await record(
+                    step, frame, key: open.key, outcome: "failed", output: .null, message: message, effect: remember(open.effect))
             }
         }
     }

@@ -62,7 +62,9 @@ package struct SimSiteLoss {
         let isExpected = sim.run(atMost: loss.keepsWrites || loss.failover == .automatic ? limit : seconds(15)) {
             loss.keepsWrites ? writes() : loss.failover == .automatic && hasNewPrimary()
         }
-        if !isExpected, loss.keepsWrites || loss.failover == .automatic { return wrong(loss, "there is no service: \(sim.complaint ?? "")") }
+        if !isExpected, loss.keepsWrites || loss.failover == .automatic {
+            return wrong(loss, "there is no service: \(sim.complaint ?? "")")
+        }
         if sim.run(atMost: seconds(3), until: { sim.leader != nil }) != loss.keepsQuorum { wrong(loss, "the quorum differs") }
         if hasNewPrimary(), loss.failover != .automatic, loss.failover != .conditional { wrong(loss, "a failover happened") }
         if writes(), !loss.keepsWrites, loss.failover == .notNeeded { wrong(loss, "writes continue") }
@@ -97,6 +99,8 @@ package struct SimSiteLoss {
         }
         // A relay that failed before is avoided for a minute.
         if !sim.run(atMost: seconds(90), until: isEconomical) { sim.violate("SE16", "a site receives the WAL more often than needed") }
-        if sim.machines.contains(where: { $0.postgres.upstreamName.map { $0 != primary.name.rawValue } ?? false }) { sim.mark("site cascade") }
+        if sim.machines.contains(where: { $0.postgres.upstreamName.map { $0 != primary.name.rawValue } ?? false }) {
+            sim.mark("site cascade")
+        }
     }
 }

@@ -39,7 +39,9 @@ final class SiteChecker {
     /// CH13: what a healthy cluster has made of its sites; nil if all is as it should be.
     static func complaint(_ state: ClusterState, primary: NodeName, _ sim: Simulation) -> String? {
         guard let sites = sim.plan.sites, state.featureLevel >= FeatureLevel.sites else { return nil }
-        if let node = state.sortedNodes.first(where: { $0.site != sim.site(of: sim.machine($0.name)) }) { return "\(node.name) has no site" }
+        if let node = state.sortedNodes.first(where: { $0.site != sim.site(of: sim.machine($0.name)) }) {
+            return "\(node.name) has no site"
+        }
         guard state.sitePlacement.policy == sites.settings.applied(to: SitePolicy()) else { return "the site policy is not committed" }
         guard let rule = state.synchronous.current, state.synchronous.mode != .off else { return nil }
         let wanted = state.dataNodes.filter {
