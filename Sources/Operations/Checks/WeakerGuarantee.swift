@@ -74,7 +74,7 @@ private struct NodeAbsence {
 
     var effects: [(kind: WeakerGuarantee.Kind, text: String)] {
         let all: [(WeakerGuarantee.Kind, String?)] = [
-            (.writes, writes), (.quorum, quorum), (.durability, durability), (.failover, failover),
+            (.writes, writes), (.quorum, quorum), (.durability, durability ?? remoteDurability), (.failover, failover),
         ]
         return all.compactMap { kind, text in text.map { (kind, $0) } }
     }
@@ -104,6 +104,17 @@ private struct NodeAbsence {
         else { return nil }
         if mode == "strict" { return "commits block" }
         return left == 0 ? "commits are asynchronous, so a failover can lose some" : "commits wait for only \(left) of \(required) replicas"
+    }
+
+    /// SE14: the node is the last one outside the primary's site that commits can wait for.
+    private var remoteDurability: String? {
+        func confirmsRemotely(_ replica: StatePlace) -> Bool {
+            !replica.isTrue("tags.nosync") && SitePolicy.isRemote(replica.string("site"), from: state.string("primary.site"))
+        }
+        guard parts.contains(.confirmations), countsAsReplica, state.string("site_policy.synchronous") == "remote",
+            let mode = state.string("synchronous.mode"), mode != "off", confirmsRemotely(node), !others.contains(where: confirmsRemotely)
+        else { return nil }
+        return mode == "strict" ? "commits block" : "commits wait for no other site, so the loss of the primary's can lose some"
     }
 
     private var failover: String? {
