@@ -243,12 +243,13 @@ extension StatusOutput {
             return "\(cluster.name) · \(raft.node) is not a member yet: run `pgbastion peer add \(raft.node) ADDRESS` on a member"
         }
         let quorum = raft.hasQuorum ? "quorum \(reached), tolerates \(raft.failuresTolerated)" : "NO QUORUM \(reached)"
+        let isRemote = synchronous.site == .remote
+        let wanted = [synchronous.wanted.map(String.init), isRemote ? "remote" : nil].compactMap { $0 }.joined(separator: " ")
         let sync =
             synchronous.mode == "off"
             ? "sync off"
             : "sync \(synchronous.mode) \(synchronous.required) of \(synchronous.members.count)"
-                + (synchronous.site.map { " \($0.rawValue)" } ?? "")
-                + (synchronous.degraded ? " DEGRADED" + (synchronous.wanted.map { " (\($0) wanted)" } ?? "") : "")
+                + (synchronous.degraded ? " DEGRADED" + (wanted.isEmpty ? "" : " (\(wanted) wanted)") : isRemote ? " remote" : "")
         let follows = standbyOf.map { of in
             "standby of \(of), \(standby.lagBytes.map { "lag \(SizeValue(bytes: $0))" } ?? "lag unknown")"
         }
