@@ -11,6 +11,8 @@ extension BastionNode {
     mutating func report() {
         guard state.cluster != nil, identity.kind == .data || raft.role == .leader else { return reportWitness() }
         var own = agent.report(agentContext, version: identity.version)
+        // A witness that leads has no guard and no server to wait for.
+        if identity.kind == .witness { (own.agentState, own.job) = ("running", JobProgress()) }
         own.isStopping = shutdown.isStopping
         own.isCheckOverdue = stalls.isCheckOverdue(interval: policy.settings.healthInterval, now: now) ? true : nil
         own.fileTags = policy.settings.tags

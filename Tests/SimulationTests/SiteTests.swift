@@ -44,6 +44,20 @@ import Testing
         #expect(try !view(sim).synchronous.degraded && sim.checks.violation == nil)
     }
 
+    @Test(arguments: [true, false])
+    func `SE14 commits wait only briefly for a site that has fallen silent`(reachesWitness: Bool) throws {
+        let sim = try cluster(seed: 1)
+        #expect(try view(sim).nodes.map(\.state).last == "running", "the witness leads")
+        sim.machines[0].client.watchPauses()
+        for (far, near) in [2, 3].flatMap({ far in (reachesWitness ? [0, 1] : [0, 1, 4]).map { (far, $0) } }) {
+            sim.network.set(far, near, isCut: true)
+            sim.network.set(near, far, isCut: true)
+        }
+        sim.run(for: seconds(15))
+        #expect(listed(sim) == ["node2"] && sim.machines[0].client.lastAcknowledgedAt > sim.now - seconds(1))
+        #expect(sim.machines[0].client.longestPause < seconds(7) && sim.checks.violation == nil)
+    }
+
     @Test func `SE14 strict blocks without the other site, as it was foretold`() throws {
         let sim = try cluster(seed: 1) { $0.settings.policy.synchronousMode = .strict }
         #expect(try loss(of: "west", sim).blocksCommits && !loss(of: "north", sim).blocksCommits)

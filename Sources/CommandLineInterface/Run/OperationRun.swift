@@ -167,9 +167,10 @@ struct OperationRun: Sendable {
     /// better a moment later.
     private func fixingTarget(_ input: JSONValue, as plan: JSONValue?) -> JSONValue {
         guard definition.parameters.contains(where: { $0.name == "to" && $0.kind == .nodeName }), let target = plan?["to"]?.string,
+            plan?["already_so"] != .bool(true),
             let members = input.members, !members.contains(where: { $0.name == "to" || $0.name == "node" })
         else { return input }
-        return .object(members + [JSONValue.Member(name: "to", value: .string(target))])
+        return .object(members.filter { $0.name != "site" } + [JSONValue.Member(name: "to", value: .string(target))])
     }
 
     /// The plan, as `--dry-run` prints it: before, after, what is lost.

@@ -26,6 +26,7 @@ struct PolicyMemory: Sendable {
     private var copiedBytes: [NodeName: UInt64] = [:]
     /// Replicas seen not streaming from the primary.
     private(set) var lostSince: [NodeName: ClockStamp] = [:]
+    private var stalledStreams: StalledStreamWatch = StalledStreamWatch()
     private(set) var oneDataNodeSince: ClockStamp?
     private(set) var unresponsiveSince: ClockStamp?
     /// When WAL last arrived at a replica, as far as this leader saw.
@@ -132,15 +133,18 @@ struct PolicyMemory: Sendable {
     private mutating func observeReplicas(_ c: PolicyContext) {
         // SE7: a primary that is suspended or whose disk stalls feeds no replica, which says nothing about the replicas.
         guard let cluster = c.state.cluster, let primary = c.state.primary, primary.phase == .serving,
-            let facts = c.fresh(primary.node)?.facts, facts.server != nil, facts.storage != .stalled
+            let facts = c.fresh(primary.node)?.facts, let server = facts.server, facts.storage != .stalled
         else {
             lostSince = [:]
+            stalledStreams = StalledStreamWatch()
             return
         }
         let streaming = SynchronousPolicy.connectedNodes(state: c.state, cluster: cluster, reports: c.reports, primary: primary)
+        let hasSite = c.state.nodes[primary.node]?.site != nil
+        let stalled = hasSite ? stalledStreams.observe(primary: server, cluster: cluster.id, context: c) : [:]
         for node in c.state.dataNodes.map(\.name) {
             if streaming.contains(node) {
-                lostSince[node] = nil
+                lostSince[node] = stalled[node]
             } else if lostSince[node] == nil {
                 lostSince[node] = c.now
             }

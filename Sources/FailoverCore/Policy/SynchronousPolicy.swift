@@ -105,7 +105,7 @@ package enum SynchronousPolicy {
             return now.since(since) < settings.degradeAfter
         }
         let added = streaming.sorted().compactMap { name -> AckRule.Member? in
-            guard !keeps.contains(where: { $0.node == name }), let node = state.nodes[name] else { return nil }
+            guard lostSince[name] == nil, !keeps.contains(where: { $0.node == name }), let node = state.nodes[name] else { return nil }
             return AckRule.Member(node: name, dataID: node.dataID)
         }
         return keeps + added
