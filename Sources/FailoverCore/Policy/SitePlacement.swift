@@ -59,15 +59,16 @@ package struct SitePlacement: Sendable {
     /// The replica of its own site that `node` streams from; nil: the primary.
     ///
     /// Commits wait only for direct streams, so a member of the synchronous set is the relay. If it is lost, the others fall back to
-    /// the primary (AG25), where one of them replaces it in the set.
+    /// the primary (AG25), where one of them replaces it in the set. While the set is too small, nobody who could join it cascades.
     func relay(for node: NodeRecord, under primary: NodeName) -> NodeName? {
         guard mayCascade(node), node.tags.replicatefrom == nil, SitePolicy.isRemote(node.site, from: site(of: primary)) else { return nil }
         let listed = state.synchronous.current?.members.map(\.node) ?? []
-        guard !listed.contains(node.name) else { return nil }
+        let lacksMembers = state.synchronous.configured != .off && listed.count < state.synchronous.wanted
+        guard !listed.contains(node.name), !lacksMembers || node.tags.nosync else { return nil }
         let able = state.dataNodes.filter {
             $0.site == node.site && $0.standing == .ready && $0.tags.replicatefrom == nil && $0.tags.nostream != true
         }
-        // One that commits may wait for must reach the primary first, or it could never be listed.
+        // With `synchronous.site: remote`, one that commits may wait for must reach the primary, or it could never be listed.
         let relay = able.first { listed.contains($0.name) } ?? able.first { !$0.tags.nosync } ?? able.first
         return relay?.name == node.name ? nil : relay?.name
     }

@@ -57,8 +57,14 @@ package enum SynchronousPolicy {
             wanted = count
             if mode == .strict {
                 // D20: strict accepts no rule below the count. It rises with the replicas, so that the first one is waited for already.
-                let streaming: Int? = state.primary.map {
-                    streamingNodes(state: state, cluster: cluster, reports: reports, primary: $0, settings, now).count
+                let streaming: Int? = state.primary.map { (primary: PrimaryRecord) -> Int in
+                    // SE16: these come to the primary once the count asks for them.
+                    let relayed: [NodeRecord] = state.dataNodes.filter {
+                        !$0.tags.nosync && state.sitePlacement.relay(for: $0, under: primary.node) != nil
+                            && reports[$0.name]?.report.isStreaming == true
+                    }
+                    return streamingNodes(state: state, cluster: cluster, reports: reports, primary: primary, settings, now)
+                        .union(relayed.map(\.name)).count
                 }
                 wanted = min(count, max(present.mode == .strict ? present.wanted : 1, streaming ?? 0))
             }
