@@ -37,7 +37,7 @@ done
 exit 1
 """
 
-# Kills the runner $delay seconds after $count lines of its journal match $pattern. A run that is held has ended by itself.
+# Kills the runner $delay seconds into the first step whose key begins with $key and is not in $passed. A held run has ended by itself.
 # Without $delay, its journal cannot grow from then on, as on a full disk: it exits when the step is done, without recording that.
 KILL_ONCE = r"""
 before=$(ls $runs 2>/dev/null)
@@ -46,8 +46,9 @@ until run=$(ls $runs 2>/dev/null | grep -vxF "$before") && [ -e $runs/$run/journ
     kill -0 $! || exit 1
     sleep 0.02
 done
-while ((count > 0)); do
-    if read -r line; then [[ $line =~ $pattern ]] && ((count--)); else kill -0 $! 2>/dev/null && sleep 0.01 || break; fi
+started='"key":"([^"]*)".*"kind":"step_started"'
+while read -r line || { kill -0 $! 2>/dev/null && sleep 0.01; }; do
+    [[ $line =~ $started && ${BASH_REMATCH[1]} == "$key"* && " $passed " != *" ${BASH_REMATCH[1]} "* ]] && break
 done <$runs/$run/journal.jsonl
 if [ "$delay" ]; then
     sleep $delay
@@ -97,14 +98,17 @@ def run_unattended(machine, arguments, confirm=None, kills=False, holds=None, ma
     """Runs a runbook to its end, as its plan has said. `confirm` lists the words to type. `kills` kills the runner in every step.
 
     `holds` maps the steps that must wait for an acknowledgement, in order, to a function that does their work. `manual` is the number of
-    further steps that are left to a person. `access` has the options for ssh, which every command needs.
+    further steps that are left to a person, who reads run.log. `access` has the options for ssh, which every command needs.
     """
     name, holds = arguments.split()[0], holds or {}
     plan, options = plan_of(machine, f"{arguments} {access}"), f"{access} {consent(confirm)}"
 
     def execute(command, status):
         loop = assignments(name=name, command=command, options=options, runs=machine.runs) + KILL_LOOP
-        output = machine.run(loop if kills else f"pgbastion runbook {command} {options}", check=False, timeout=1200 if kills else 900)
+        script = loop if kills else f"pgbastion runbook {command} {options}"
+        if manual:
+            script = f"set -o pipefail; ({script}) 2>&1 | tee --append run.log"
+        output = machine.run(script, check=False, timeout=1200 if kills else 900)
         expect(output.status == status, f"exit status {output.status} instead of {status}: runbook {command}\n{output}")
         return output
 
@@ -126,15 +130,14 @@ def run_unattended(machine, arguments, confirm=None, kills=False, holds=None, ma
     return output
 
 
-def kill_in_step(machine, arguments, delay, number=1, key=""):
-    """Starts a run, and kills it in the `number`th step whose key begins with `key`. Returns the journal.
+def kill_in_step(machine, arguments, delay, key="", passed=()):
+    """Starts a run, and kills it in the first step whose key begins with `key` and is not one of `passed`. Returns the journal.
 
     It is killed `delay` seconds into the step; with None, it dies when the step is done and not yet journaled.
     """
-    pattern = f'"key":"{key}.*"kind":"step_started"'
-    values = assignments(arguments=arguments, runs=machine.runs, pattern=pattern, count=number, delay="" if delay is None else delay)
+    values = assignments(arguments=arguments, runs=machine.runs, key=key, passed=" ".join(passed), delay="" if delay is None else delay)
     output = machine.run(values + KILL_ONCE, timeout=600, check=False, log=False)
-    machine.lab.log(f"{machine.name}# pgbastion runbook run {arguments}  # killed in step {key or number}, delay {delay}\n{output}")
+    machine.lab.log(f"{machine.name}# pgbastion runbook run {arguments}  # killed, delay {delay}\n{output}")
     expect(output.status == 0, f"the run did not start:\n{output}")
     return last_run(machine, arguments.split()[0])[1]
 

@@ -7,8 +7,8 @@ import pytest
 from Lab import expect, wait
 from Lab.marks import needs_old_program
 from offsite_cluster import archiving_cluster
-from runbook_runs import consent, kill_in_step, last_run
-from test_procedures import lose_state
+from runbook_runs import consent, kill_in_step, last_run, run_unattended
+from test_procedures import lose_majority, lose_state
 from test_runbooks import blue_and_green
 from test_upgrades import NEW, copy_programs, old_cluster
 
@@ -46,13 +46,13 @@ def differences(before, after):
 
 
 def expect_done(journal, changed, observed):
-    """Each operation that the journal lists as done has its effect, unless its inverse was started later."""
+    """Each change that the journal lists as done has its effect, unless its inverse was started later."""
     started, done = {}, set()
     for line in journal:
         if line["kind"] == "step_started":
             started[line["key"]] = line["operation"]
             done -= {operation for operation, inverse in INVERSES.items() if inverse == line["operation"]}
-        elif line["kind"] == "step_ended" and line["outcome"] == "succeeded":
+        elif line["kind"] == "step_ended" and line["outcome"] == "succeeded" and line["effect"]:
             done.add(started.get(line["key"]))
     expect(done & observed <= changed, f"the run lists {done & observed} as done, but the changes are {changed}")
 
@@ -80,19 +80,19 @@ def roll_back_from_every_step(desk, arguments, last, confirm=None, facts=None):
     An operation that changes one of the `facts` is interrupted twice: as it starts, and when it has taken effect.
     """
     name, facts = arguments.split()[0], facts or functools.partial(cluster_facts, desk)
-    before, reports, number, delay = facts(), [], 1, 0
+    before, reports, passed, delay = facts(), [], set(), 0
     for _ in range(MOST_RUNS):
-        journal = kill_in_step(desk, f"{arguments} {consent(confirm)}", delay, number)
+        journal = kill_in_step(desk, f"{arguments} {consent(confirm)}", delay, passed=passed)
         keys = [line["key"] for line in journal if line["kind"] == "step_started"]
         reports.append(roll_back(desk, name, facts, before))
         is_final = bool(reports[-1]["remaining"])
         if not is_final and delay == 0 and journal[-1].get("operation") in before:
-            number, delay = len(keys), None
+            passed, delay = passed | set(keys[:-1]), None
         elif any(key.startswith(last) for key in keys):
             return reports
         else:
             expect(not is_final, f"the run could not be rolled back from {keys[-1]}")
-            number, delay = len(keys) + 1, 0
+            passed, delay = passed | set(keys), 0
     return expect(False, f"{name} does not reach the step {last}")
 
 
@@ -168,16 +168,30 @@ def test_blue_green_cutover(lab, desk):
     expect(lab.primary() is green, "the new cluster is not writable")
 
 
+def restored_state(node, operation):
+    return lambda: {operation: node.path("/var/lib/pgbastion/raft/RESTORED.json").exists()}
+
+
 def test_restore_complete_loss(lab, desk):
-    """Until the restored node starts."""
-    node1, _, _ = lose_state(lab)
-
-    def facts():
-        return {"restore.bootstrap": any(node1.path("/var/lib/pgbastion/raft").glob("*.wal"))}
-
-    arguments = "restore-complete-loss --ssh --on node1 -p backup=/store/state -p nodes=node1,node2,node3"
-    reports = roll_back_from_every_step(desk, arguments, last="stop-other/node3", confirm="node1", facts=facts)
+    """Until the restored node starts. The cluster is then still restorable."""
+    nodes = lose_state(lab)
+    arguments = "restore-complete-loss --on node1 -p backup=/store/state -p nodes=node1,node2,node3"
+    facts = restored_state(nodes[0], "restore.bootstrap")
+    reports = roll_back_from_every_step(desk, f"{arguments} --ssh", last="stop-other/node3", confirm="node1", facts=facts)
     expect(undone(reports) == {"restore"}, "the restore was not undone")
+    run_unattended(desk, arguments, confirm="node1")
+    lab.wait_healthy(nodes)
+
+
+def test_recover_lost_quorum(lab, desk):
+    """Until the recovered node starts. The cluster is then still recoverable."""
+    node2, node3 = lose_majority(lab)
+    arguments = "recover-lost-quorum --on node3 -p nodes=node2,node3"
+    facts = restored_state(node3, "raft.recover")
+    reports = roll_back_from_every_step(desk, f"{arguments} --ssh", last="recover", confirm="node3", facts=facts)
+    expect(undone(reports) == {"recover"}, "the recovery was not undone")
+    run_unattended(desk, arguments, confirm="node3")
+    expect(lab.primary() is node2, "the survivor with the newest data is not the primary")
 
 
 def test_pitr(lab, desk):
@@ -194,9 +208,9 @@ def test_pitr(lab, desk):
 
     before = facts()
     arguments = f"pitr -p target=name=before_migration -p nodes=node1,node2,node3 -p drill=false --ssh {consent('node1 node2 node3')}"
-    # A run for each of its many steps would take 20 minutes. These two leave no daemon, and no quorum.
-    for key, number in (("verify", 1), ("remote.stop-other", 2)):
-        kill_in_step(desk, arguments, delay=None, number=number, key=key)
+    # A run for each of its many steps would take 20 minutes. These two leave no quorum, and no daemon.
+    for key in ("remote.stop-other/node3", "verify"):
+        kill_in_step(desk, arguments, delay=None, key=key)
         report = roll_back(desk, "pitr", facts, before)
         expect(report["status"] == "rolled_back" and "stop-other" in report["undone"], f"the run is {report['status']}")
         lab.write(10)

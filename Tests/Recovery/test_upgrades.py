@@ -80,20 +80,19 @@ def test_replace_containers(lab, desk, kills):
     """A machine stands for the container: it is shut down, gets the new program, and boots with the same volumes."""
     nodes, version = old_cluster(lab)
     arguments = f"container-upgrade -p to={version} -p target=node2"
+    desk.run("touch run.log", log=False)
     running = ThreadPoolExecutor().submit(run_unattended, desk, arguments, kills=kills, manual=3, access="")
     waiting = list(nodes)
 
     def next_node():
-        journal = "".join(path.read_text() for path in desk.path(desk.runs).glob("*/journal.jsonl"))
-        keys = {"node1": "replace-last", "node2": "replace/node2", "node3": "replace/node3"}
-        return running.done() or next((node for node in waiting if f'{keys[node.name]}"' in journal), None)
+        log = desk.read(f"/home/{desk.user}/run.log")
+        return running.done() or next((node for node in waiting if f"On the host of {node.name}:" in log), None)
 
     while waiting and (node := wait("an instruction", 300, next_node)) in waiting:
         waiting.remove(node)
         node.run(f"systemctl stop pgbastion && install {NEW} /usr/bin/pgbastion")
         node.power_off()
         node.power_on()
-    output = running.result(timeout=300)
-    expect(all(f"On the host of {node.name}:" in output for node in nodes), "an instruction was not shown")
+    running.result(timeout=300)
     expect_program(nodes, NEW)
     expect(lab.primary() is nodes[1], "node2 is not the primary")
