@@ -28,7 +28,8 @@ TEST_PACKAGES = debhelper xz-utils postgresql postgresql-contrib pgbackrest spin
 	util-linux openssl zsh fish groff-base prometheus chromium python3 python3-venv python3-pytest openssh-server openssh-client \
 	netcat-openbsd iptables lintian systemd-container barman barman-cli rclone age rsync shellcheck python3-psycopg python3-asyncpg \
 	locales sudo patroni python3-etcd etcd-server haproxy
-LONG_TEST_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-java libhikaricp-java libslf4j-java xfsprogs debootstrap buildah
+LONG_TEST_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-java libhikaricp-java libslf4j-java xfsprogs debootstrap buildah \
+	vde-switch vde-wirefilter
 
 # Debian's Python, which user postgres can read. K selects tests by name, as `pytest -k` does.
 PYTEST = $(AS_ROOT) env OLD_PROGRAM=$(abspath $(OLD_PROGRAM)) LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) \
