@@ -26,6 +26,7 @@ import Testing
         "diagnose-logical-slots", "pre-upgrade", "rolling-upgrade", "rollback-node", "blue-green-cutover", "post-upgrade-verify",
         "container-upgrade", "restore-from-backup", "reporting-replica",
         "major-upgrade", "pitr", "create-cluster", "patch-and-reboot",
+        "evacuate-site", "return-to-site", "recover-lost-site", "diagnose-sites",
     ]
 
     @Test func `every procedure of the specification ships, with a test file`() {
