@@ -100,6 +100,7 @@ package struct SiteForecast: Sendable {
 
     private var failoverAdvice: String? {
         guard losesPrimary, !dataSurvivors.isEmpty else { return nil }
+        guard quorumAdvice == nil else { return "the other nodes can continue with the runbook recover-lost-site" }
         if facts.isPaused { return "automatic failover is paused: `pgbastion resume`" }
         guard candidates.isEmpty else {
             guard failover == .conditional, !commitsAtRisk, facts.rules.count == 1 else { return nil }

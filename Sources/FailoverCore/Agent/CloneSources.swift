@@ -11,6 +11,8 @@ package struct CloneSources {
     /// Replicas that keep up and would be better than `root`; those of the node's own site come first.
     private let local: [(record: NodeRecord, hasSlot: Bool)]
     private let tagged: [(record: NodeRecord, hasSlot: Bool)]
+    /// The node has just started, and has no report of a replica in its site yet.
+    private let lacksLocalReport: Bool
 
     /// - Parameters:
     ///   - site: That of `node`, which a new member knows before the cluster does.
@@ -35,6 +37,8 @@ package struct CloneSources {
         let isRootLocal = site != nil && state.nodes[root]?.site == site
         local = able.filter { site != nil && $0.record.site == site && ($0.record.tags.clonefrom || !isRootLocal) }
         tagged = isRootLocal ? [] : able.filter(\.record.tags.clonefrom)
+        lacksLocalReport =
+            site != nil && !isRootLocal && state.dataNodes.contains { $0.site == site && $0.name != node && report($0.name) == nil }
     }
 
     /// SE16: a replica of the node's site; else one that is tagged `clonefrom`, unless `root` is nearer; else `root`.
@@ -46,6 +50,6 @@ package struct CloneSources {
         return fit[(state.dataNodes.firstIndex { $0.name == node } ?? 0) % fit.count]
     }
 
-    /// A replica of the node's site will be the source as soon as it has made the node's slot.
-    var isLocalSourcePending: Bool { !local.isEmpty && !local.contains(where: \.hasSlot) }
+    /// A replica of the node's site may be the source as soon as it reports the node's slot.
+    var isLocalSourcePending: Bool { (lacksLocalReport || !local.isEmpty) && !local.contains(where: \.hasSlot) }
 }
