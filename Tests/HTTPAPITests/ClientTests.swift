@@ -5,6 +5,15 @@ import Testing
 @testable import HTTPAPI
 
 @Suite struct ClientTests {
+    @Test func `an address that was waited for in vain is tried last, until it answers`() throws {
+        let (memory, all) = (SilentEndpoints(), try ["http://a:1", "http://b:1", "http://c:1"].map { try Endpoint($0) })
+        memory.recordFailure(toReach: all[0], after: .seconds(2))
+        memory.recordFailure(toReach: all[1], after: .milliseconds(1))
+        #expect(memory.ordered(all) == [all[1], all[2], all[0]])
+        memory.recordAnswer(from: all[0])
+        #expect(memory.ordered(all) == all)
+    }
+
     @Test func `addresses of daemons are read and printed`() throws {
         for text in [
             "unix:///run/pgbastion/api.sock", "http://node1:8080", "https://10.0.1.1:8443", "http://[::1]:8080",

@@ -49,10 +49,11 @@ package struct HTTPOperationInvoker: OperationInvoker {
         let deadline = clock.now.advanced(by: timeout)
         var tried: [String] = []
         var isRefused = false
-        for endpoint in settings.endpoints {
+        for endpoint in SilentEndpoints.shared.ordered(settings.endpoints) {
+            let began = clock.now
             do throws(ExchangeFailure) {
-                let began = clock.now
                 let answer = try await exchange(request, endpoint, deadline: deadline)
+                SilentEndpoints.shared.recordAnswer(from: endpoint)
                 trace(endpoint, "answered \(answer.status) in \(began.duration(to: clock.now).inMilliseconds) ms")
                 try refuse(answer, endpoint)
                 return (answer, endpoint)
@@ -61,6 +62,7 @@ package struct HTTPOperationInvoker: OperationInvoker {
                 if !error.shown.isEmpty { isRefused = true }
                 tried.append("\(endpoint): \(error.reason)")
                 trace(endpoint, error.reason)
+                if !error.wasSent { SilentEndpoints.shared.recordFailure(toReach: endpoint, after: began.duration(to: clock.now)) }
                 if error.wasSent, !mayRepeat { throw unknownOutcome(endpoint, error) }
                 if error.isDeadline, clock.now >= deadline { throw deadlinePassed(timeout, tried) }
             }
