@@ -22,7 +22,8 @@ struct PatroniKeyRules {
         switch key.path[0] {
         case "scope": return .kept("cluster.name")
         case "name": return .kept("node.name")
-        case "site": return NodeName.isValid(key.text) ? .carried(.text("node.site", key.text)) : .unsupported("a site has \(NodeName.form)")
+        case "site":
+            return NodeName.isValid(key.text) ? .carried(.text("node.site", key.text)) : .unsupported("a site has \(NodeName.form)")
         case "consul" where key.path.last == "register_service" && key.value.isOn:
             return .unsupported("nothing is registered in Consul; check /primary and /replica from there, or use a hook")
         case let section where section == "namespace" || PatroniConfiguration.stores.contains(section):

@@ -93,7 +93,8 @@ struct RunAccess: Sendable {
         var locator = MachineLocator(
             destinations: ssh, console: runner.console, localNode: runNode == .here ? assumedNode : nil, states: states)
         do throws(BastionError) { locator.localNode = try RecoverySite(configurationPath: path, tokenFiles: .skip).node.rawValue } catch {}
-        return MachineExecutor(locator: locator, runNode: runNode, configurationPath: path, contextsPath: ContextFile.path(runner.environment))
+        return MachineExecutor(
+            locator: locator, runNode: runNode, configurationPath: path, contextsPath: ContextFile.path(runner.environment))
     }
 }
 

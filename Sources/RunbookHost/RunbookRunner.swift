@@ -181,7 +181,8 @@ package struct RunbookRunner: Sendable {
         let isOffline = order.main.runbook.metadata.scope == .offline
         if !isOffline, isWorkstation, order.runNode == .here { order.runNode = .none }
         if case .machine(_, _, relaysRequests: false) = order.runNode, ssh == nil { order.runNode = isWorkstation ? .none : .here }
-        let access = try RunAccess(runner: self, runNode: order.runNode, isOffline: isOffline, state: RunEvidence(folder: found.folder).stateBefore)
+        let access = try RunAccess(
+            runner: self, runNode: order.runNode, isOffline: isOffline, state: RunEvidence(folder: found.folder).stateBefore)
         return try await carryOut(order, in: found.folder, access: access)
     }
 

@@ -166,8 +166,11 @@ extension RunEngine {
     func markTaken(by step: RunMemory.Step) {
         guard ["succeeded", "reconciled", "adopted"].contains(step.outcome) else { return }
         for index in effects.indices where effects[index].context == step.context {
-            guard let undo = effects[index].undo, undo.operation == step.operation, undo.arguments == step.arguments else { continue }
-            effects[index].isGone = true
+            guard let undo = effects[index].undo else { continue }
+            // A member's drain, fence and tags are removed with it.
+            let removed: String? = step.operation == "peer.remove" ? step.arguments["name"]?.string : nil
+            let wentWithNode: Bool = removed != nil && undo.operation.hasPrefix("node.") && undo.text("node") == removed
+            if wentWithNode || (undo.operation == step.operation && undo.arguments == step.arguments) { effects[index].isGone = true }
         }
     }
 
