@@ -42,7 +42,7 @@ steps:
       remote: [ { run: machine.stop, with: { node: "${vars.here}" } } ]
       done_when: { check: service.stopped }
       simulate: [ { path: local.daemon_running, set: false } ]
-    undo: none
+    undo: { run: machine.start, with: { node: "${vars.here}" } }
   - id: survivors
     title: Stop the other survivors and compare their positions
     when: { value: "${run.ssh}", equals: true }
@@ -57,7 +57,7 @@ steps:
           remote:
             - { run: machine.stop, with: { node: "${name}" } }
             - { run: machine.report, with: { node: "${name}" } }
-        undo: none
+        undo: { run: machine.start, with: { node: "${name}" } }
   - { id: plan, run: raft.recover, with: { with: "${params.plans}" } }
   - id: right-node
     assert:

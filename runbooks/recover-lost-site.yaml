@@ -71,7 +71,7 @@ steps:
       remote: [ { run: machine.stop, with: { node: "${vars.here}" } } ]
       done_when: { check: service.stopped }
       simulate: [ { path: local.daemon_running, set: false } ]
-    undo: none
+    undo: { run: machine.start, with: { node: "${vars.here}" } }
   - id: recovery
     title: Continue as after a loss of quorum
     call: { runbook: recover-lost-quorum, params: { nodes: "${params.nodes}", plans: "${params.plans}" } }

@@ -59,7 +59,7 @@ steps:
       remote: [ { run: machine.stop, with: { node: "${vars.here}" } } ]
       done_when: { check: service.stopped }
       simulate: [ { path: local.daemon_running, set: false } ]
-    undo: none
+    undo: { run: machine.start, with: { node: "${vars.here}" } }
   - id: restore
     run: restore.bootstrap
     with: { archive: "${params.backup}", node: "${vars.here}" }

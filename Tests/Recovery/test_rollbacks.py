@@ -178,7 +178,7 @@ def test_restore_complete_loss(lab, desk):
     arguments = "restore-complete-loss --on node1 -p backup=/store/state -p nodes=node1,node2,node3"
     facts = restored_state(nodes[0], "restore.bootstrap")
     reports = roll_back_from_every_step(desk, f"{arguments} --ssh", last="stop-other/node3", confirm="node1", facts=facts)
-    expect(undone(reports) == {"restore"}, "the restore was not undone")
+    expect(undone(reports) - {"stop"} == {"restore"}, "the restore was not undone")
     run_unattended(desk, arguments, confirm="node1")
     lab.wait_healthy(nodes)
 
@@ -189,7 +189,9 @@ def test_recover_lost_quorum(lab, desk):
     arguments = "recover-lost-quorum --on node3 -p nodes=node2,node3"
     facts = restored_state(node3, "raft.recover")
     reports = roll_back_from_every_step(desk, f"{arguments} --ssh", last="recover", confirm="node3", facts=facts)
-    expect(undone(reports) == {"recover"}, "the recovery was not undone")
+    expect(undone(reports) >= {"recover", "report"}, f"only {undone(reports)} were undone")
+    for node in (node2, node3):
+        node.run("systemctl is-active pgbastion")
     run_unattended(desk, arguments, confirm="node3")
     expect(lab.primary() is node2, "the survivor with the newest data is not the primary")
 

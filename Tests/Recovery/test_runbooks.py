@@ -291,6 +291,7 @@ def test_recover_lost_quorum(lab, run):
     for name in ("node1", "node4", "node5"):
         node2.type(f"pgbastion peer remove {name}")
     lab.wait_healthy([node2, node3])
+    wait("commits wait for the one replica", 60, lambda: node2.status()["synchronous"]["members"] == ["node3"])
 
 
 def test_restore_complete_loss(lab, desk, run):
