@@ -1,5 +1,6 @@
 import ClusterModel
 import FailoverCore
+import NodeCore
 import SimulationKit
 import Testing
 
