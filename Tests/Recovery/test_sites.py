@@ -381,6 +381,9 @@ def test_evacuate_and_return(lab, desk, sites, run):
     expect(refused.status == 3 and "keeps-quorum" in refused, "a second site was evacuated, with the third voter")
 
     cluster.network.power_on("east")
+    # The plan must agree with the run, and cannot know that a node is about to return.
+    cluster.wait_healthy()
+    node3.run("pgbastion wait caught-up,node=node1 && pgbastion wait caught-up,node=node2")
     run("return-to-site -p site=east -p switch_back=true")
     expect(cluster.wait_until_survivable() in (node1, node2), "the primary is not back")
     cluster.wait_until_awaited(node3, node4)
