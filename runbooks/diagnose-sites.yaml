@@ -3,6 +3,7 @@ kind: Runbook
 metadata:
   name: diagnose-sites
   title: Find out whether the cluster survives the loss of a site
+  guide: "#health-check-failures"
   description: >-
     Read-only. Fails with status 3 if losing a site would cost the quorum, acknowledged commits, or writes until an operator acts. In CI:
     `pgbastion runbook plan diagnose-sites --state FILE`.

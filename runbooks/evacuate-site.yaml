@@ -3,6 +3,7 @@ kind: Runbook
 metadata:
   name: evacuate-site
   title: Move the primary, the sessions and the Raft leader out of a site
+  guide: "#graceful-switchover"
   description: >-
     For planned work on a whole site. Afterwards its machines can be switched off; until then they vote and replicate, but get no sessions
     and are not promoted. The runbook return-to-site reverses it.

@@ -3,6 +3,7 @@ kind: Runbook
 metadata:
   name: return-to-site
   title: Put an evacuated site back into service
+  guide: "#graceful-switchover"
   description: >-
     Start the site's machines first. Waits until they have caught up, undrains all of them, and with switch_back moves the primary there.
   risk: disruptive

@@ -45,12 +45,12 @@ import Testing
         #expect(try !view(sim).synchronous.degraded && sim.checks.violation == nil)
     }
 
-    @Test(arguments: [true, false])
-    func `SE14 commits wait only briefly for a site that has fallen silent`(reachesWitness: Bool) throws {
+    /// A simulated replica never notices a cut link, so only the lab covers a site that still reaches the witness.
+    @Test func `SE14 commits wait only briefly for a site that has fallen silent`() throws {
         let sim = try cluster(seed: 1)
         #expect(try view(sim).nodes.map(\.state).last == "running", "the witness leads")
         sim.machines[0].client.watchPauses()
-        for (far, near) in [2, 3].flatMap({ far in (reachesWitness ? [0, 1] : [0, 1, 4]).map { (far, $0) } }) {
+        for (far, near) in [2, 3].flatMap({ far in [0, 1, 4].map { (far, $0) } }) {
             sim.network.set(far, near, isCut: true)
             sim.network.set(near, far, isCut: true)
         }

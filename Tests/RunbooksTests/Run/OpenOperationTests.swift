@@ -23,7 +23,8 @@ import Testing
         await #expect(throws: RunHalt.self) { try await RunEngine(order: first, world: world).run() }
         let journal = try Journal.read(world.lines.map { $0 + "\n" }.joined())
         let second = try RunContinuation(journal: journal).order(mode: mode, library: first.library, user: "u", host: "h")
-        return (try await RunEngine(order: second, world: world).run(), world)
+        let result = try await RunEngine(order: second, world: world).run()
+        return (result, world)
     }
 
     @Test func `an operation that has taken effect is undone`() async throws {
