@@ -20,6 +20,13 @@ enum DiagnosisFixture {
         return view
     }
 
+    static func place(_ view: inout ClusterView, in sites: [String?]) {
+        for (index, site) in zip(view.nodes.indices, sites) { view.nodes[index].site = site }
+        view.featureLevel = FeatureLevel.sites
+        // The checks compute the answers from the state document.
+        view.siteLosses = []
+    }
+
     static func backup(_ kind: BackupRecord.Kind, hoursAgo: Int64) -> BackupRecord {
         let now = Int64((Timestamp.seconds(ExampleCluster.healthy.capturedAt) ?? 0) * 1_000)
         var record = BackupRecord(kind: kind, id: "b1", series: "default", at: now - hoursAgo * 3_600_000, node: node1, exitStatus: 0)
@@ -116,6 +123,10 @@ extension BrokenFact {
             values.nofailover = true
             for index in view.nodes.indices { view.nodes[index].tags = NodeTagsView(file: nil, ordered: values) }
         },
+        .view("cluster.sites") { DiagnosisFixture.place(&$0, in: ["a", "b", nil]) },
+        .view("site.keeps_quorum") { DiagnosisFixture.place(&$0, in: ["a", "b", "b"]) },
+        .view("site.keeps_commits") { DiagnosisFixture.place(&$0, in: ["a", "a", "b"]) },
+        .view("site.keeps_writes") { DiagnosisFixture.place(&$0, in: ["a", "a", "b"]) },
         .view("no_operation_in_progress") { $0.operation = OperationView(id: "op-1", kind: "failover", phase: "fence", startedAt: "") },
         .other("digest.agrees") { $0.raft?.stateDigest = "cd" },
         .facts("postgres.bin_dir") { $0.postgres?.missingPrograms = ["pg_rewind"] },

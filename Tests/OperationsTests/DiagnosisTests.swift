@@ -7,6 +7,7 @@ import Testing
 @Suite struct DiagnosisTests {
     /// Can only fail or be skipped until somebody asks on the network.
     private static let skippedWhenHealthy: Set<String> = ["vip.not_duplicated"]
+    private static let aboutSites: Set<String> = ["cluster.sites", "site.keeps_quorum", "site.keeps_commits", "site.keeps_writes"]
 
     private func subject(_ broken: BrokenFact? = nil) -> DiagnosisSubject {
         var (own, other, view) = (DiagnosisFixture.healthy(), DiagnosisFixture.healthy(DiagnosisFixture.node2), DiagnosisFixture.view)
@@ -24,8 +25,15 @@ import Testing
     @Test func `a healthy node passes every check`() {
         for check in DiagnosisCheck.all {
             let result = check.result(on: subject())
-            let expected: DiagnosisResult.Result = Self.skippedWhenHealthy.contains(check.id) ? .skipped : .ok
+            let expected: DiagnosisResult.Result = Self.skippedWhenHealthy.union(Self.aboutSites).contains(check.id) ? .skipped : .ok
             #expect(result.result == expected, "\(check.id): \(result.message)")
+        }
+    }
+
+    @Test func `three sites with one node each pass the checks of sites`() {
+        let spread = subject(.view("") { DiagnosisFixture.place(&$0, in: ["a", "b", "c"]) })
+        for check in DiagnosisCheck.all where Self.aboutSites.contains(check.id) {
+            #expect(check.result(on: spread).result == .ok, "\(check.id): \(check.result(on: spread).message)")
         }
     }
 
@@ -176,7 +184,7 @@ import Testing
         #expect(Set(ids).count == ids.count)
         let named: Set<String> = [
             "ports.free", "one_primary", "not_paused", "no_operation_in_progress", "digest.agrees", "synchronous.not_degraded",
-            "no_long_transaction", "replay_running",
+            "no_long_transaction", "replay_running", "site.keeps_quorum", "site.keeps_commits", "site.keeps_writes",
         ]
         for check in DiagnosisCheck.all { #expect(check.id.hasPrefix(check.category + ".") || named.contains(check.id), "\(check.id)") }
         #expect(DiagnosisCheck.categories.allSatisfy { category in DiagnosisCheck.all.contains { $0.category == category } })
