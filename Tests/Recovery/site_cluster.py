@@ -36,7 +36,7 @@ class SiteCluster:
         first.sql("CREATE ROLE chaos LOGIN; GRANT ALL ON SCHEMA public TO chaos; GRANT ALL ON lab_rows TO chaos")
         first.write("/root/rules.conf", "local all all peer\nhost all chaos 10.0.1.0/24 trust\n")
         first.run("pgbastion hba set --file /root/rules.conf --yes")
-        if self.lab.workstation:
+        if self.lab.has_workstation:
             self.lab.workstation.add_context(self.nodes)
 
     def start_writes(self) -> None:

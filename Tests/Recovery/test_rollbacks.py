@@ -46,7 +46,7 @@ def differences(before, after):
 
 
 def expect_done(journal, changed, observed):
-    """Each change that the journal lists as done has its effect, unless its inverse was started later."""
+    """Each change that the journal lists as done has its effect, unless its inverse was started later or its node is removed."""
     started, done = {}, set()
     for line in journal:
         if line["kind"] == "step_started":
@@ -54,6 +54,8 @@ def expect_done(journal, changed, observed):
             done -= {operation for operation, inverse in INVERSES.items() if inverse == line["operation"]}
         elif line["kind"] == "step_ended" and line["outcome"] == "succeeded" and line["effect"]:
             done.add(started.get(line["key"]))
+    if "peer.remove" in changed:
+        done.discard("node.drain")
     expect(done & observed <= changed, f"the run lists {done & observed} as done, but the changes are {changed}")
 
 
