@@ -61,6 +61,7 @@ extension RunEngine {
             case .unchanged: continue
             case .changed(let output):
                 try await record(step, frame, key: open.key, outcome: "adopted", output: output, message: "", effect: remember(open.effect))
+                if let done = memory.steps[open.key] { markTaken(by: done) }
             case .unknown:
                 let message = "the outcome of the operation is unknown; it counts as done"
                 try await record(
