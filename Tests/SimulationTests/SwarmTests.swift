@@ -56,6 +56,7 @@ import Testing
         arguments: [
             (348, "SE16: a replica that cascaded in its site never joined a synchronous set that was too small"),
             (588, "SE16: as 348"),
+            (1548, "SE14: the checker expected a promoted standby cluster to be strict before its first replica streamed"),
             (364, "AG26: a slot copy that was ready under one primary was promoted after the next one had vacuumed its catalog rows"),
             (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
             (1025, "AG26: a former primary that was not rewound kept its slots, although the consumer had read from its successor"),

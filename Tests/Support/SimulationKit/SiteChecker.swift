@@ -4,7 +4,7 @@ import FailoverCore
 /// SE14 and SE15, judged by where the machines really are.
 final class SiteChecker {
     private var lastToken = FencingToken.never
-    /// Mode `strict` has waited for another site, and no run takes that setting back.
+    /// Mode `strict` has waited for another site. No run takes that setting back, but a standby cluster has no mode.
     private var isStrictlyRemote = false
 
     func applied(_ state: ClusterState, _ sim: Simulation) {
@@ -12,6 +12,7 @@ final class SiteChecker {
         if state.featureLevel < FeatureLevel.sites, state.sitePolicy != nil || state.sortedNodes.contains(where: { $0.site != nil }) {
             sim.violate("RA20", "the state has sites at feature level \(state.featureLevel)")
         }
+        if state.isStandby { isStrictlyRemote = false }
         guard state.lastToken > lastToken else { return }
         lastToken = state.lastToken
         // A node that has rejoined a moment ago has no site in the state yet.
