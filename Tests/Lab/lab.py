@@ -321,7 +321,7 @@ class Lab:
 
         primary = self.primary()
         has_all_rows(primary)
-        healthy = [node["name"] for node in primary.status().get("nodes", []) if node["healthy"]]
+        healthy = [node["name"] for node in primary.status().get("nodes", []) if node["healthy"] and node["role"] != "witness"]
         replicas = [machine for machine in self.machines if machine.name in healthy and machine.is_on]
         wait("the replicas have every row", 60, lambda: all(map(has_all_rows, replicas)))
 

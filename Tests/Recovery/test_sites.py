@@ -14,7 +14,6 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
-from conftest import FAILURE
 from Lab import Failure, expect, wait
 from Lab.clients import Ledger, Writer, longest_pause
 from Lab.links import Network
@@ -44,22 +43,17 @@ def after_the_lab():
 
 
 @pytest.fixture
-def sites(request, lab, after_the_lab):
+def sites(lab, after_the_lab):
     """Starts a `SiteCluster`."""
-    clusters = []
 
     def start(settings=REMOTE, witness_site="third"):
         network = after_the_lab.enter_context(Network(lab, list(dict.fromkeys(["east", "west", witness_site]))))
-        clusters.append(cluster := SiteCluster(lab, network, witness_site))
+        cluster = SiteCluster(lab, network, witness_site)
         network.shape(ROUND_TRIP_MS)
         cluster.start(settings)
         return cluster
 
-    yield start
-    # The closing checks look for the rows on every healthy machine that is on.
-    if FAILURE not in request.node.stash:
-        lab.stop_writes()
-        clusters[0].witness.power_off()
+    return start
 
 
 @pytest.fixture(params=[False, True], ids=["undisturbed", "killed"])
@@ -125,7 +119,9 @@ def test_links_are_cut(lab, sites, direction):
         cluster.wait_for_writes(cluster.network.machines(lab.primary().site))
         lab.check_single_writer()
         expect_acknowledged_rows(lab)
-        lab.log(f"the primary is {lab.primary().name}; longest pause {longest_pause(lab.writers, began, time.monotonic()):.2f} s")
+        stall = longest_pause(lab.writers, began, time.monotonic())
+        lab.log(f"the primary is {lab.primary().name}; commits stalled for {stall:.2f} s")
+        expect(stall <= STALL_LIMIT_SECONDS, f"commits stalled for {stall:.2f} s")
 
     for leader_site in ("third", "other"):
         near = cluster.wait_until_survivable().site
