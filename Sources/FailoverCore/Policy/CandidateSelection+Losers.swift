@@ -20,7 +20,9 @@ extension CandidateSelection {
         if loser.pledge.storage == .full, winner.pledge.storage != .full { return "DE5: its disk is full" }
         if loser.isLossless, winner.hasSlots, !loser.hasSlots { return "AG26: it does not have every logical slot yet" }
         let (mine, theirs) = (loser.pledge.position, winner.pledge.position)
-        if loser.isLossless || mine == theirs, loser.siteRank > winner.siteRank { return "SE15: site \(winner.node.site ?? "") is preferred" }
+        if loser.isLossless || mine == theirs, loser.siteRank > winner.siteRank {
+            return "SE15: site \(winner.node.site ?? "") is preferred"
+        }
         if mine.timeline != theirs.timeline { return "SE6: on timeline \(mine.timeline), not \(theirs.timeline)" }
         if mine.lsn < theirs.lsn { return "SE6: \(theirs.lsn - mine.lsn) bytes behind" }
         if loser.node.tags.priority != winner.node.tags.priority { return "D35: failover_priority \(loser.node.tags.priority / 100)" }

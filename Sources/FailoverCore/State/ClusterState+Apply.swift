@@ -173,7 +173,9 @@ extension ClusterState {
         case .finishRotation(let generation, let confirmed): try finishRotation(generation: generation, confirmed: confirmed)
         case .upgradePostgres(let command): try upgradePostgres(command, entry: entry, term: term)
         case .setSite(let node, let memberID, let site):
-            guard nodes[node]?.memberID == memberID else { throw Rejection("CS4", "node \"\(node)\" is not registered with this member id") }
+            guard nodes[node]?.memberID == memberID else {
+                throw Rejection("CS4", "node \"\(node)\" is not registered with this member id")
+            }
             nodes[node]?.site = site
         case .setSitePolicy(let policy): sitePolicy = policy == SitePolicy() ? nil : policy
         case .digestMark: break

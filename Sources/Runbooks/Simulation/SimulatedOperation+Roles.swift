@@ -8,7 +8,7 @@ extension SimulatedOperation {
             "switchover",
             checks: { review, leader, call in
                 guard call.arguments.unknownReasonInside == nil else { return }
-                guard let target = call.target(review: &review, leader: leader) else { return }
+                guard case .node(let target) = call.destination(review: &review, leader: leader) else { return }
                 leader.reviewSwitchover(
                     &review, target: target ?? leader.switchoverCandidates.min { $0.lagBytes < $1.lagBytes }?.name,
                     maxLagBytes: call.arguments["max_lag"].flatMap { SizeValue($0.plainText) }?.bytes,
@@ -30,7 +30,7 @@ extension SimulatedOperation {
             checks: { review, leader, call in
                 guard call.arguments.unknownReasonInside == nil else { return }
                 let acceptsAnyLoss = call.flag("allow_unknown_loss")
-                guard let target = call.target(review: &review, leader: leader) else { return }
+                guard case .node(let target) = call.destination(review: &review, leader: leader) else { return }
                 leader.reviewFailover(&review, target: target, acceptsUnverifiedData: acceptsAnyLoss)
             }
         ) { state, call throws(BastionError) in
@@ -89,17 +89,23 @@ extension SimulatedOperation {
     ]
 }
 
+/// Where a switchover or failover is asked to move the primary.
+private enum Destination {
+    /// By name or by site; nil: the cluster chooses.
+    case node(NodeName?)
+    /// The site has the primary already, or is refused.
+    case nowhere
+}
+
 extension OperationInvocation {
-    /// The node that is asked for, by name or by site, if any. The result is nil if there is nothing to review: the site has the primary
-    /// already, or is refused.
-    fileprivate func target(review: inout ChangeReview, leader: ChangeChecks) -> NodeName?? {
-        guard let site = text("site"), target == nil else { return .some(target.flatMap { NodeName($0) }) }
+    fileprivate func destination(review: inout ChangeReview, leader: ChangeChecks) -> Destination {
+        guard let site = text("site"), target == nil else { return .node(target.flatMap { NodeName($0) }) }
         do throws(BastionError) {
             let found: NodeName = try leader.target(inSite: site)
-            return leader.facts.isPrimary(found) ? .none : .some(found)
+            return leader.facts.isPrimary(found) ? .nowhere : .node(found)
         } catch {
             review.ask("node.is_replica", error)
-            return .none
+            return .nowhere
         }
     }
 }
