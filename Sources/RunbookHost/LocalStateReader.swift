@@ -149,7 +149,7 @@ struct LocalStateReader: Sendable {
 
     private func members(_ site: RecoverySite, _ directory: StoppedDirectory?) async -> [JSONValue] {
         let addresses = site.otherMembers(in: directory?.complete.state)
-        let answers = await MemberProbe(configuration: site.configuration).ask(addresses)
+        let answers = await MemberProbe(configuration: site.configuration).poll(addresses)
         return answers.map { answer in
             .record([
                 ("name", .string(answer.name)), ("address", .string(answer.address.host)),

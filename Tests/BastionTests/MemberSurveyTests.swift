@@ -45,7 +45,8 @@ import Testing
         #expect(hung.count == 1 && hung[0].contains("failed member authentication"), "\(hung)")
     }
 
-    @Test func `a daemon that hangs accepts connections and says nothing: it is not taken for one that is gone`() async throws {
+    @Test(arguments: [false, true])
+    func `a daemon that hangs accepts connections and says nothing: it is not taken for one that is gone`(polls: Bool) async throws {
         let node = StoppedNode()
         try node.make(entries: 3, committed: 3)
         let configuration = try RecoverySite(configurationPath: node.path("pgbastion.yaml")).configuration
@@ -55,7 +56,8 @@ import Testing
         defer { close(hung) }
         var probe = MemberProbe(configuration: configuration)
         probe.limit = .milliseconds(300)
-        let answers = await probe.ask([port, closedPort].map { .init(name: NodeName("node\($0)"), host: "127.0.0.1", port: $0) })
+        let addresses = [port, closedPort].map { MemberProbe.Address(name: NodeName("node\($0)"), host: "127.0.0.1", port: $0) }
+        let answers = polls ? await probe.poll(addresses) : await probe.ask(addresses)
         #expect(answers.map { $0.hello == nil } == [true, true])
         #expect(answers[0].doubt != nil && answers[1].doubt == nil, "\(answers)")
     }

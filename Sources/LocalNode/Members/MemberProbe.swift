@@ -58,6 +58,16 @@ package struct MemberProbe: Sendable {
         return answers
     }
 
+    /// As `ask`, for a state that is read at every step of a run: only where something listens does the handshake get the full limit.
+    ///
+    /// - Safety: An operation that cannot be undone uses `ask`.
+    package func poll(_ addresses: [Address]) async -> [Answer] {
+        var answers = await MemberProbe(configuration: configuration, limit: .milliseconds(300), caller: caller).ask(addresses)
+        let slow = answers.indices.filter { answers[$0].doubt != nil }
+        for (index, answer) in zip(slow, await ask(slow.map { addresses[$0] })) { answers[index] = answer }
+        return answers
+    }
+
     /// The handshakes alone; every failure is a doubt.
     ///
     /// - Parameter onHello: Called for each answer as it arrives.
