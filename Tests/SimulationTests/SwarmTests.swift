@@ -70,6 +70,7 @@ import Testing
             (4296, "AG26: as 1025, with three data nodes"),
             (5167, "D20: a standby was promoted while strict mode was turned on, before its reload of the placeholder took effect"),
             (5450, "SE8: a standby that had missed the change to quorum mode was promoted right after it got the placeholder"),
+            (6258, "D20: as 1548, with three synchronous replicas"),
             (6433, "GU1: a guard froze between SIGQUIT and SIGKILL, and its daemon had stopped watching it"),
             (6784, "D48: the operator did not follow the hint to remove the tag nofailover from the last copy"),
             (7147, "CH7: the checker demanded a commit of mode quorum from a failover in mode off, which had recorded its loss"),

@@ -52,6 +52,7 @@ package final class SimChecks {
             if newestState.lastToken > before.lastToken { writers.assigned(newestState.lastToken, sim) }
             if newestState.synchronous.rules.first != before.synchronous.rules.first { commits.rulesDropped(sim) }
             if newestState.synchronous.mode == .off, before.synchronous.mode != .off { commits.turnedOffAt = sim.now }
+            if newestState.isStandby { commits.strictCount = 0 }
             timelines.applied(newestState, sim)
             parts.applied(newestState, sim)
             features.applied(newestState, sim)
@@ -127,8 +128,9 @@ package final class CommitChecker {
     private var surviving: Set<UInt64> = []
     /// When synchronous replication was last turned off.
     var turnedOffAt: Int64?
-    /// The most replicas that a commit in settled strict mode has waited for. No run lowers `synchronous.node_count`.
-    private var strictCount = 0
+    /// The most replicas that a commit in settled strict mode has waited for. No run lowers `synchronous.node_count`, but a standby
+    /// cluster has no mode.
+    var strictCount = 0
     package var acknowledgedCount: Int { acknowledgedRows.count }
     package var protectedCount: Int { protected.count }
 
