@@ -30,11 +30,15 @@ final class SimDemotion {
             other.machine.postgres.streamStalledUntil = sim.now + random.time(500...60_000)
             sim.run(for: seconds(0.5))
         }
+        let server = sim.primary?.postgres.server
         sim.operators?.ask(.demoteToStandby(.simulated))
         guard sim.run(atMost: seconds(3), until: { state.operation?.kind == .standbyDemote }) else { return }
         if !isPromotedEarly { disturb() }
         _ = sim.run(atMost: seconds(180)) { state.operation?.kind != .standbyDemote }
-        if isPromotedEarly, !state.isDemoted { return sim.violate("D37", "the primary starts again beside the other cluster's") }
+        // A demotion that fails in its checkpoint has stopped nothing.
+        if isPromotedEarly, !state.isDemoted, sim.primary?.postgres.server !== server {
+            return sim.violate("D37", "the primary starts again beside the other cluster's")
+        }
         guard state.isDemoted else {
             sim.mark("demotion undone")
             return expectWhole()
@@ -76,9 +80,16 @@ final class SimDemotion {
         guard follows else { return sim.violate("CH13", "the demoted cluster does not follow the other one") }
         other.stop()
         _ = sim.run(atMost: seconds(20)) { other.isGone }
+        var isPositionUnknown = false
         for _ in 0..<30 where state.isStandby {
-            sim.operators?.ask(.promoteStandby(maxLagBytes: nil))
+            sim.operators?.ask(.promoteStandby(maxLagBytes: nil)) { result in
+                if case .failure(let refusal) = result { isPositionUnknown = refusal.message.contains("is not known") }
+            }
             _ = sim.run(atMost: seconds(3)) { !state.isStandby }
+        }
+        // A stream that began and ended between two health checks was never seen. The operator follows the hint.
+        if state.isStandby, isPositionUnknown {
+            sim.leader?.daemon.request(.promoteStandby(maxLagBytes: nil), overrides: ["standby.ready"]) { _ in }
         }
         expectWhole()
         if let primary = sim.primary, other.missing(on: primary) > 0 { sim.violate("CH7", "rows of the other cluster are missing") }

@@ -143,6 +143,7 @@ package final class SimFaults {
             let back = random.time(200...8000)
             sim.after(seconds(6)) { [self] in
                 machine.guardian.process.thaw()
+                if machine.daemon.process.isAlive, !isActive { sim.mark("daemon killed late") }
                 if machine.daemon.process.isAlive { machine.daemon.end(losing: false) }
                 sim.after(back) { machine.daemon.start(after: 0) }
             }

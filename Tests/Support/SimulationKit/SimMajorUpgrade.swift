@@ -53,6 +53,7 @@ final class SimMajorUpgrade {
         sim.faults?.heal()
         guard wait(for: "the upgrade does not end", until: { [.upgraded, .rolledBack].contains(phase) }) else { return }
         sim.mark(phase == .upgraded ? "major upgrade done" : "major upgrade rolled back")
+        if sim.marks.contains("daemon killed late") { isDisturbed = true }
         let mayFail =
             isDisturbed || failingStep != nil || sim.plan.actionFailureRate + sim.plan.startFailureRate + sim.plan.hookRefusalRate > 0
         if phase == .rolledBack, !mayFail {
