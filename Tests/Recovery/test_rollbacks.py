@@ -185,6 +185,8 @@ def test_restore_complete_loss(lab, desk):
     lab.wait_healthy(nodes)
 
 
+# Every rollback starts two daemons that find no quorum, and waits for each.
+@pytest.mark.timeout(3600)
 def test_recover_lost_quorum(lab, desk):
     """Until the recovered node starts. The cluster is then still recoverable."""
     node2, node3 = lose_majority(lab)
