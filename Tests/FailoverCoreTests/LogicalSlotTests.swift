@@ -203,6 +203,34 @@ import Testing
         #expect(message.contains("\"cdc\" (why)") && bench.primary?.phase == .serving)
     }
 
+    private func switchoverAfterCheckpoint(copies: [SlotCopy]?) -> PolicyBench {
+        let bench = PolicyBench()
+        bench.cluster.must(.startOperation(operation("sw", .switchover, from: "a", to: "b", fromToken: 1, ballot: 2, automatic: false)))
+        bench.reports[name("a")]?.facts?.server?.slots = [slot("cdc")]
+        bench.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": nil]
+        bench.reports[name("b")]?.slotCopies = copies
+        bench.step()
+        return bench
+    }
+
+    @Test(arguments: [nil, [], [SlotCopy("cdc", .copyable)], [SlotCopy("cdc", .settling)]] as [[SlotCopy]?])
+    func `a switchover waits for a slot after the checkpoint too (AG26)`(copies: [SlotCopy]?) {
+        let bench = switchoverAfterCheckpoint(copies: copies)
+        #expect(bench.cluster.state.operation?.phase == .checkpoint)
+        bench.reports[name("b")]?.slotCopies = [SlotCopy("cdc", .ready)]
+        bench.step()
+        #expect(bench.cluster.state.operation?.phase == .hold)
+    }
+
+    @Test func `a switchover abandons only a slot that could not be copied when it began (AG26)`() {
+        let impossible = [SlotCopy("cdc", .impossible, reason: "why")]
+        #expect(switchoverAfterCheckpoint(copies: impossible).cluster.state.operation?.phase == .hold)
+        let bench = switchoverAfterCheckpoint(copies: nil)
+        bench.reports[name("b")]?.slotCopies = impossible
+        bench.step()
+        #expect(bench.cluster.state.operation?.phase == .checkpoint && bench.policy.explanation.contains("cdc"))
+    }
+
     @Test func `an older program carries nothing`() {
         var replica = report("b", .replica, lsn: 900)
         replica.programLevel = nil

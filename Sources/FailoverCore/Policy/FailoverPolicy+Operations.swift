@@ -273,9 +273,9 @@ extension FailoverPolicy {
 
     private mutating func checkpoint(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         let directive = "\(operation.id)-checkpoint-\(operation.fromToken)"
-        guard let result = c.fresh(operation.from)?.directiveResults[directive] else {
-            // AG26: the primary makes none before.
-            let awaited = awaitedSlot(operation, c)
+        // AG26: the checkpoint is no evidence of the slots, because one may have been created or lost its copy since.
+        let awaited = memory.switchoverSlots.firstMissingSlot(of: operation, context: c)
+        guard awaited == nil, let result = c.fresh(operation.from)?.directiveResults[directive] else {
             if let awaited { memory.explanation = "AG26: \"\(operation.to?.rawValue ?? "")\" gets logical slot \"\(awaited.slot)\" first" }
             let isOrdered: Bool = awaited == nil && c.state.directives.contains { $0.id == directive && $0.isOpen }
             if isOrdered, c.fresh(operation.from)?.facts?.progress != nil { noteProgress(of: "the primary's checkpoint", c) }

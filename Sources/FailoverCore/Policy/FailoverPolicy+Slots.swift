@@ -38,11 +38,3 @@ extension NodeReport {
         return slotCopies?.map { $0.state == .ready ? SlotCopy($0.name, .settling, reason: "the primary has just changed") : $0 }
     }
 }
-
-extension FailoverPolicy {
-    /// What the target of a switchover does not have yet and will get. What cannot be carried was said before it began.
-    func awaitedSlot(_ operation: OperationRecord, _ c: PolicyContext) -> SlotForecast.Fate? {
-        guard let primary = c.fresh(operation.from)?.facts?.server, let target = c.fresh(operation.to) else { return nil }
-        return SlotForecast.awaited(of: primary, on: target, under: c.state.primary?.token)
-    }
-}

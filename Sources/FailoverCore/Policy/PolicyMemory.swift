@@ -21,6 +21,7 @@ struct PolicyMemory: Sendable {
     var progressLSN: LSN?
     /// The old primary of the running switchover was seen stopped without a shutdown checkpoint.
     var wasShutdownForced: Bool = false
+    var switchoverSlots: SwitchoverSlotWatch = SwitchoverSlotWatch()
     /// When the recovery or the shutdown checkpoint of the serving primary last advanced.
     private(set) var primaryProgressAt: ClockStamp?
     private var copiedBytes: [NodeName: UInt64] = [:]
@@ -111,6 +112,7 @@ struct PolicyMemory: Sendable {
             operationID = operation?.id ?? ""
             excluded = []
             wasShutdownForced = false
+            switchoverSlots = SwitchoverSlotWatch()
         }
         let wantedBallot = operation?.ballot ?? .never
         if wantedBallot != ballot {
