@@ -180,8 +180,9 @@ def promotion_hook(new_cluster):
     def switch_over(program, limit):
         configure(second, hooks=f"before_promotion: {program}, before_promotion_required: true, promotion_time_limit: {limit}")
         second.pgbastion("config", "reload")
-        first.pgbastion("switchover", "node2", "--yes", check=False)
+        done = first.pgbastion("switchover", "node2", "--yes", check=False)
         wait("the cluster is whole", 90, cluster.is_whole)
+        expect(done.returncode == (0 if cluster.primary() is second else 7), f"exit status {done.returncode}: {done.stderr}")
         return cluster.primary()
 
     hanging = script(cluster.directory / "hang", "sleep 60")

@@ -53,6 +53,8 @@ package enum FailoverOperation: CatalogueOperation {
         if view.primary?.phase == "serving", let unchanged = RoleChangeOutput(site: input.site, target: target, primary: old) {
             return unchanged
         }
-        return try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
+        let output = try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
+        try output.checkPrimary(requested: target, mustChange: false)
+        return output
     }
 }

@@ -92,6 +92,15 @@ extension RoleChangeOutput {
         return RoleChangeOutput(finished)
     }
 
+    /// After a failed promotion the operation continues as a failover, which may choose any node, even the old primary.
+    func checkPrimary(requested: NodeName?, mustChange: Bool) throws(BastionError) {
+        guard finished, let to, let operationID, to != requested ?? to || (mustChange && to == from) else { return }
+        let subject = requested.map { "\"\($0)\"" } ?? "the chosen replica"
+        throw BastionError(
+            .incomplete, "\(subject) was not promoted; \"\(to)\" is the primary", detail: "The operation continued as a failover.",
+            hint: "`pgbastion op show \(operationID)` gives the cause", operationID: operationID)
+    }
+
     static let siteParameter: ParameterDefinition = ParameterDefinition(
         name: "site", kind: .text, help: "the site of the new primary; its best replica is chosen now", example: "west")
 
