@@ -39,6 +39,23 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("switchover", #"{"to":"node2"}"#, "node3", 7), ("switchover", #"{"to":"node2"}"#, "node2", 0), ("switchover", "{}", "node1", 7),
+        ("switchover", "{}", "node3", 0), ("failover", #"{"to":"node2"}"#, "node3", 7), ("failover", "{}", "node1", 0),
+    ])
+    func `a role change that ends with an unwanted primary is exit 7`(name: String, input: String, primary: String, exit: Int) async throws
+    {
+        let gateway = RecordedGateway(ExampleCluster.healthy) { _, view throws(BastionError) in
+            var operation = OperationView(id: "op-9", kind: "failover", phase: "settle", startedAt: "x")
+            (operation.from, operation.to, operation.result) = (ExampleCluster.name("node1"), ExampleCluster.name(primary), .succeeded)
+            view.recentOperations = [operation]
+            return ClusterReply(operationID: "op-9", summary: "")
+        }
+        let answer = try await run(name, input, on: gateway, wait: .seconds(5))
+        #expect(Int(answer.exitStatus) == exit)
+        #expect(exit == 0 || answer.error?.message.hasSuffix("\"\(primary)\" is the primary") == true)
+    }
+
     @Test func `the leader's refusal passes through unchanged`() async throws {
         let refusal = BastionError(
             .preconditionFailed, "switchover refused: x", detail: "d", hint: "h",
@@ -47,6 +64,19 @@ import Testing
         let answer = try await run("switchover", "{}", on: gateway, wait: .seconds(1))
         #expect(answer.error == refusal)
         #expect(try OperationEnvelope(parsing: answer.envelope).error == refusal)
+    }
+
+    @Test(arguments: [("replica.caught_up", 0), ("upgrade.checksums", 3)])
+    func `a major upgrade asks again after a moment of lag, and after nothing else`(check: String, exit: Int) async throws {
+        let refusals = Countdown([1, 0])
+        let gateway = RecordedGateway(
+            ExampleCluster.healthy,
+            judgement: { _ throws(BastionError) in
+                if refusals.next() > 0 { throw .refusal(check, "not now") }
+                return ClusterReply(summary: "")
+            })
+        let answer = try await run("postgres.upgrade", #"{"to":18}"#, on: gateway)
+        #expect(Int(answer.exitStatus) == exit)
     }
 
     @Test func `node and to must name the same node`() async throws {

@@ -58,7 +58,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
             .start(
                 to: input.to, mode: mode, retained: input.keep, retainsNone: input.keepNone == true,
                 maxPauseMilliseconds: maxPause.inMilliseconds))
-        var reply: ClusterReply = try await context.rehearsing.submit(request)
+        var reply: ClusterReply = try await preview(request: request, in: context)
         if !reply.alreadySo {
             let review: ChangeReview = try await reviewNodes(to: input.to, mode: mode, in: context)
             if let refusal = review.refusal { throw refusal }
@@ -67,6 +67,18 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
         }
         if !context.dryRun { reply = try await context.submit(request) }
         return try await PostgresUpgradeOutput.outcome(of: reply, in: context)
+    }
+
+    /// The rehearsal of an interrupted command may still run. Its base backup switches WAL segments, which counts as lag until the
+    /// replicas report again.
+    private static func preview(request: ClusterRequest, in context: OperationContext) async throws(BastionError) -> ClusterReply {
+        let deadline: ContinuousClock.Instant = .now + .seconds(5)
+        while true {
+            do { return try await context.rehearsing.submit(request) } catch {
+                guard error.checks.map(\.id) == ["replica.caught_up"], .now < deadline, !Task.isCancelled else { throw error }
+                try? await Task.sleep(for: .milliseconds(250))
+            }
+        }
     }
 
     private static func reviewNodes(to: Int, mode: PostgresUpgrade.Mode, in context: OperationContext) async throws(BastionError)
