@@ -90,8 +90,8 @@ struct CatalogCopy: Sendable {
             let link: String = directory + "/pg_tblspc/" + oid
             // A tablespace that was created in place is a directory.
             let place: String = Paths.linkTarget(links + "/" + oid).map(Self.place(inTablespace:)) ?? link
-            try DurableFiles.makeDirectory(place)
             if place != link { try DurableFiles.link(link, to: place) }
+            try DurableFiles.makeDirectory(place)
             for name in try Files.list(links + "/" + oid) ?? [] where name.hasPrefix("PG_\(version.major)_") {
                 try copyTree(from: "\(links)/\(oid)/\(name)", to: place + "/" + name, catalogs: catalogs)
             }

@@ -31,9 +31,9 @@ struct UpgradeRehearsal: Sendable {
     static func deleteCopies(input: PostgresSettingsInput) throws(BastionError) {
         guard Files.exists(directory(input: input)) else { return }
         try LeftoverPrograms.end(dataDirectory: directory(input: input))
-        let tablespaces: [String] = try OutsidePlace.all(of: DataPlace(input.dataDirectory).path).map {
-            CatalogCopy.place(inTablespace: $0.path)
-        }
+        // The copy's links also lead to the tablespaces that the server has dropped since.
+        let places = try OutsidePlace.all(of: DataPlace(input.dataDirectory).path) + OutsidePlace.all(of: directory(input: input) + "/old")
+        let tablespaces: [String] = places.map { CatalogCopy.place(inTablespace: $0.path) }
         // Its own directory goes last, because it shows that something is left.
         for path in tablespaces + [directory(input: input)] {
             try TreeDeleter(input).delete(generated: path, reason: "the copy of a rehearsed upgrade")
