@@ -46,11 +46,23 @@ struct OpenOperation {
 }
 
 extension RunEngine {
+    private var openOperations: [OpenOperation] {
+        memory.steps.sorted(by: { $0.key < $1.key }).compactMap { OpenOperation(key: $0.key, step: $0.value, order: order) }
+    }
+
+    /// Before a resume checks the preconditions again, which the run's own operation would fail while it runs in the cluster.
+    func waitForOpenOperations() async throws(RunStop) {
+        for open in openOperations where !RunEngine.isLocal(open.request.invocation.operation) {
+            let outcome = try await halting { () async throws(RunHalt) in try await world.outcome(of: open.request) }
+            if case .running = outcome { _ = try await settled(open.request) }
+        }
+    }
+
     /// Before a rollback or an abort: an open operation counts as a change, unless it is known to have had no effect.
     ///
     /// - Safety: Otherwise a rollback would pass a point of no return, and could unfence one cluster while another is promoted.
     func endOpenOperations() async throws(RunStop) {
-        for open in memory.steps.sorted(by: { $0.key < $1.key }).compactMap({ OpenOperation(key: $0.key, step: $0.value, order: order) }) {
+        for open in openOperations {
             let outcome = try await settled(open.request)
             let state = try await freshState(open.request.context).value
             var frame = RunFrame(runbook: order.main.runbook, params: order.params)

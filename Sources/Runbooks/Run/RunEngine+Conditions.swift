@@ -87,6 +87,7 @@ extension RunEngine {
         // Only forward is left: what the run itself has changed since must not keep it from going on.
         if isAgain, isBehindPointOfNoReturn { return }
         let entries = frame.runbook.preconditions.filter { !isAgain || $0.isRechecked }
+        if isAgain, !entries.isEmpty { try await waitForOpenOperations() }
         let judged = try await judgeAll(entries, frame, phase: "precondition") + (frame.depth == 0 ? order.needs : [])
         if frame.depth == 0 { result.preconditions = judged }
         let failed = judged.filter { !$0.isPass && $0.level == "block" && !$0.isOverridden }
