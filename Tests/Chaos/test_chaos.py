@@ -12,6 +12,7 @@ SEED = numbers("SEED", [random.randrange(1_000_000)])[0]
 
 
 @pytest.mark.chaos
+@pytest.mark.alone
 @pytest.mark.timeout(60 * MINUTES + 1800)
 @pytest.mark.parametrize("minutes, seed", [pytest.param(2, 1, marks=short, id="short"), pytest.param(MINUTES, SEED, id="long")])
 def test_no_fault_leaves_an_outage(lab, minutes, seed):

@@ -21,6 +21,8 @@ PORTS = 6
 DEBIAN = pathlib.Path("/etc/postgresql")
 # So that a busy machine causes no failover.
 LONG_LEASE = "failover: {primary_lease: 10s}\n"
+# Debian's default. Other builds use /tmp, which all labs share, with the same ports.
+PRIVATE_SOCKETS = "unix_socket_directories = '/run/postgresql'\n"
 
 # A server that does not answer means "not yet", and a Failure ends the wait.
 wait = functools.partial(commands.wait, interval=0.05, not_yet=(OSError, SQLError))
@@ -156,7 +158,7 @@ postgresql: {{bin_dir: {cluster.programs}, data_dir: {self.data}, port: {self.po
         """Data that the node finds at its first start. A killed server leaves nothing in /dev/shm."""
         self.cluster.run("initdb", "-D", self.data, "-U", "postgres", "--auth=trust", "--no-sync", "-E", "UTF8", "--locale=C", *options)
         with open(self.data / "postgresql.conf", "a") as file:
-            file.write(f"dynamic_shared_memory_type = mmap\n{settings}")
+            file.write(f"dynamic_shared_memory_type = mmap\n{PRIVATE_SOCKETS}{settings}")
 
     @property
     def own_settings(self):

@@ -13,7 +13,7 @@ import time
 import pytest
 from Lab import Failure
 from Lab.clients import Ledger, Writer
-from Lab.loopback import free_ports, query, wait
+from Lab.loopback import LONG_LEASE, free_ports, query, wait
 from Lab.marks import loopback, needs_postgres, numbers, short
 from Lab.wire import Session
 
@@ -62,7 +62,7 @@ class Consumers:
 
 class Story:
     def __init__(self, lab, version):
-        self.cluster, self.ledger = lab.cluster(version=version), Ledger("changes")
+        self.cluster, self.ledger = lab.cluster(version=version, extra=LONG_LEASE), Ledger("changes")
         first = self.cluster.nodes[0]
         first.initdb("-k", settings="wal_level = logical\n")
         self.cluster.start()

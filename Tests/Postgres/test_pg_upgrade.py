@@ -17,7 +17,7 @@ import pytest
 from Lab import SOURCE, expect
 from Lab.clients import longest_pause
 from Lab.commands import run
-from Lab.loopback import DEBIAN, LONG_LEASE, wait
+from Lab.loopback import DEBIAN, LONG_LEASE, PRIVATE_SOCKETS, wait
 from Lab.marks import loopback, needs_postgres, short
 from Postgres.upgrade_cluster import UpgradeCluster, sql
 
@@ -217,6 +217,8 @@ def manual(cluster):
     second.data.parent.chmod(0o755)
     old = first.data.rename(first.home / "old")
     initialize(cluster, first.data)
+    with open(first.data / "postgresql.conf", "a") as file:
+        file.write(PRIVATE_SOCKETS)
     link(cluster, old, first.data)
     first.configuration.write_text(first.configuration.read_text().replace(f" {cluster.programs},", f" {cluster.new_programs},"))
     for node in cluster.nodes:
