@@ -74,9 +74,9 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
     private static func preview(request: ClusterRequest, in context: OperationContext) async throws(BastionError) -> ClusterReply {
         let deadline: ContinuousClock.Instant = .now + .seconds(5)
         while true {
-            do { return try await context.rehearsing.submit(request) } catch {
-                guard error.checks.map(\.id) == ["replica.caught_up"], .now < deadline, !Task.isCancelled else { throw error }
-                try? await Task.sleep(for: .milliseconds(250))
+            do { return try await context.rehearsing.submit(request) } catch let refusal {
+                guard refusal.checks.map(\.id) == ["replica.caught_up"], .now < deadline else { throw refusal }
+                do { try await Task.sleep(for: .milliseconds(250)) } catch { throw refusal }
             }
         }
     }
