@@ -244,7 +244,7 @@ def test_crashed_run_is_taken_over(lab):
 def test_resume_waits_for_its_own_operation(lab, desk):
     nodes = lab.cluster(3)
     desk.run("pgbastion runbook run change-setting -p setting=max_connections=150 --yes >run.log 2>&1 </dev/null & echo $! >runner")
-    wait("the rolling restart has begun", 60, lambda: "node.restart" in desk.run("pgbastion status", log=False), interval=0.05)
+    wait("the rolling restart has begun", 60, lambda: "restart" in desk.run("pgbastion ops", log=False), interval=0.05)
     desk.run("kill -KILL $(cat runner)")
     desk.run(f"pgbastion runbook resume {last_run(desk, 'change-setting')[0]} --yes", timeout=300)
     expect(all(node.sql("SHOW max_connections") == "150" for node in nodes), "a server has the old setting")
