@@ -211,11 +211,23 @@ final class LiveWorld: RunWorld {
             var output = answer["operation"] ?? .object([])
             if output.isNull { output = .object([]) }
             output.setMember("already_so", .bool(false))
-            return .finished(.success(output))
+            return await outcome(of: request, succeededWith: output)
         case "incomplete": return .finished(.failure(BastionError(.incomplete, message)))
         case "rejected": return .finished(.failure(BastionError(.preconditionFailed, message)))
         default: return .finished(.failure(BastionError(.failed, message)))
         }
+    }
+
+    /// The cluster's record of an operation does not keep the primary that the step asked for.
+    private func outcome(of request: StepRequest, succeededWith output: JSONValue) async -> KeyOutcome {
+        let call = request.invocation
+        guard let promotion = PromotionRequest(operation: call.operation, node: call.target, site: call.text("site")),
+            let id = output["id"]?.string, let primary = output["to"]?.string
+        else { return .finished(.success(output)) }
+        guard case .success(let document) = await state(context: request.context) else { return .unknown }
+        let site = StatePlace(document).node(primary)?.string("site")
+        let failure = promotion.failure(operationID: id, oldPrimary: output["from"]?.string, newPrimary: primary, newSite: site)
+        return .finished(failure.map { .failure($0) } ?? .success(output))
     }
 
     func sleep(milliseconds: Int64) async {

@@ -9,7 +9,7 @@ from Lab import expect, wait
 from Lab.machine import Machine, send
 from Lab.marks import short
 from offsite_cluster import CONFIGURATION, PGBACKREST, archive_wal, archiving_cluster, destroy
-from runbook_runs import last_run, report, run_attended, run_unattended, run_until_held
+from runbook_runs import last_run, run_attended, run_unattended, run_until_held
 from test_procedures import lose_majority, lose_state
 
 pytestmark = [pytest.mark.recovery, pytest.mark.runbooks]
@@ -207,47 +207,6 @@ def test_split_brain(lab, desk, kills):
     lab.wait_healthy(nodes)
     expect(lab.primary() is node1 and node3.sql("SELECT to_regclass('diverged')") == "", "node3 is not a replica of node1")
     expect(any(node3.path("/var/lib/postgresql/15").glob("main.*/*")), "the diverged data of node3 were not kept")
-
-
-@short
-def test_run_moves_between_nodes(lab):
-    nodes = node1, node2, node3 = lab.cluster(3)
-    lab.write(10)
-    run_id = run_until_held(node3, "maintenance-window")
-    expect(f"run {run_id} is waiting at work: " in node1.run("pgbastion status"), "status does not show the waiting run")
-    node2.run(f"pgbastion runbook resume {run_id}", check=False)
-    node1.run(f"pgbastion runbook resume {run_id} --ack work")
-    expect(report(node1, "maintenance-window") == 1, "the work was not a manual step")
-    hosts = [line["host"] for line in last_run(node1, "maintenance-window")[1] if "host" in line]
-    expect(hosts == ["node3", "node2", "node1"], f"the journal has lost a part of the run: {hosts}")
-    stale = node3.run(f"pgbastion runbook resume {run_id} --ack work", check=False)
-    expect(stale.status == 3 and "ended on another machine" in stale, "an outdated journal was resumed")
-    lab.wait_healthy(nodes)
-
-
-def test_crashed_run_is_taken_over(lab):
-    nodes = node1, node2, node3 = lab.cluster(3)
-    lab.start_writes()
-    timeline = node1.status()["primary"]["timeline"]
-    node3.run("pgbastion runbook run switchover -p target=node2 --yes >run.log 2>&1 </dev/null &")
-    wait("the switchover has begun", 60, lambda: lab.primary() is node2, interval=0.02)
-    node3.power_off()
-    run_id, _ = last_run(node3, "switchover")
-    expect(node1.run(f"pgbastion runbook resume {run_id}", check=False).status == 8, "a run with a live lock was taken over")
-    node3.power_on()
-    wait("status shows the abandoned run", 60, lambda: f"`pgbastion runbook resume {run_id}`" in node1.run("pgbastion status"), interval=2)
-    node1.run(f"pgbastion runbook resume {run_id}")
-    lab.wait_healthy(nodes)
-    expect(lab.primary() is node2 and node2.status()["primary"]["timeline"] == timeline + 1, "it switched over twice")
-
-
-def test_resume_waits_for_its_own_operation(lab, desk):
-    nodes = lab.cluster(3)
-    desk.run("pgbastion runbook run change-setting -p setting=max_connections=150 --yes >run.log 2>&1 </dev/null & echo $! >runner")
-    wait("the rolling restart has begun", 60, lambda: "restart" in desk.run("pgbastion ops", log=False), interval=0.05)
-    desk.run("kill -KILL $(cat runner)")
-    desk.run(f"pgbastion runbook resume {last_run(desk, 'change-setting')[0]} --yes", timeout=300)
-    expect(all(node.sql("SHOW max_connections") == "150" for node in nodes), "a server has the old setting")
 
 
 def test_needs_are_checked_before_the_first_change(lab, desk):

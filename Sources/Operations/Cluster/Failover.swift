@@ -54,7 +54,7 @@ package enum FailoverOperation: CatalogueOperation {
             return unchanged
         }
         let output = try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
-        try output.checkPrimary(requested: target, mustChange: false)
+        try output.checkPrimary(requested: target, by: definition)
         return output
     }
 }

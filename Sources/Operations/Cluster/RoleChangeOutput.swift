@@ -92,13 +92,10 @@ extension RoleChangeOutput {
         return RoleChangeOutput(finished)
     }
 
-    /// After a failed promotion the operation continues as a failover, which may choose any node, even the old primary.
-    func checkPrimary(requested: NodeName?, mustChange: Bool) throws(BastionError) {
-        guard finished, let to, let operationID, to != requested ?? to || (mustChange && to == from) else { return }
-        let subject = requested.map { "\"\($0)\"" } ?? "the chosen replica"
-        throw BastionError(
-            .incomplete, "\(subject) was not promoted; \"\(to)\" is the primary", detail: "The operation continued as a failover.",
-            hint: "`pgbastion op show \(operationID)` gives the cause", operationID: operationID)
+    func checkPrimary(requested: NodeName?, by definition: OperationDefinition) throws(BastionError) {
+        guard finished, let to, let operationID else { return }
+        let request = PromotionRequest(operation: definition.name, node: requested?.rawValue)
+        if let failure = request?.failure(operationID: operationID, oldPrimary: from?.rawValue, newPrimary: to.rawValue) { throw failure }
     }
 
     static let siteParameter: ParameterDefinition = ParameterDefinition(

@@ -62,7 +62,7 @@ package enum SwitchoverOperation: CatalogueOperation {
             return try await plan(action, PlannedTime(at, now: view.capturedAt), from: old, to: target, in: context)
         }
         var output = try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
-        try output.checkPrimary(requested: target, mustChange: true)
+        try output.checkPrimary(requested: target, by: definition)
         guard output.finished || (output.plan != nil && !output.alreadySo) else { return output }
         let question: SessionTally.Question =
             output.finished ? .result(switchoverID: output.operationID ?? "") : .forecast(target: output.to)
