@@ -8,7 +8,7 @@ import statistics
 import time
 
 from deployment import USER, self_signed_certificate
-from Lab import expect
+from Lab import Failure, expect
 from Lab.loopback import wait
 from client_load import Load
 
@@ -85,7 +85,8 @@ def start_all_drivers(load, options):
         load.add_driver(name, strings, writers_each=pgbench_clients if name == "pgbench" else WRITERS_PER_POOL)
     probes = [load.add_probe(functools.partial(deployment.connect, node)) for node in deployment.nodes]
     load.wait_for_progress("at the start", transactions=WARM_UP_TRANSACTIONS)
-    expect_even_spread(load)
+    # HikariCP opens connections in the background; until then its writers share those that it has.
+    wait("every pool is full", 30, functools.partial(expect_even_spread, load), not_yet=Failure)
     return probes
 
 
@@ -94,3 +95,4 @@ def expect_even_spread(load):
     each = load.writers // len(load.deployment.nodes)
     found = collections.Counter(client["proxy"] for client in load.deployment.clients() if client["user"] == USER and client["tls"])
     expect(all(found[node.name] >= each for node in load.deployment.nodes), f"expected {each} TLS sessions per proxy, found {dict(found)}")
+    return True
