@@ -61,6 +61,7 @@ def test_contents_of_the_package():
 
 
 @pytest.mark.conformance
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("examples", [pytest.param(1, marks=short), 20])
 def test_conformance_of_the_api(program, examples):
     execute("bash", "Tests/Conformance/run.sh", program, str(examples))
@@ -73,6 +74,7 @@ def test_packages_on_a_new_debian(program):
 
 
 @pytest.mark.runbooks
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize("words", ["lint --strict", "test runbooks/tests --coverage --strict", "test runbooks/tests --on sandbox"])
 def test_shipped_runbooks(program, words):
     execute(program, "runbook", *words.split(), "--dir", "runbooks")

@@ -82,7 +82,8 @@ cases:
   - name: a real daemon is replaced
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    params: { node: node3, to: "1.1.0" }
+    # A sandbox has one program and the newest feature level.
+    params: { node: node3, to: "1.2.0" }
     expect:
       status: succeeded
       exit: 0
