@@ -63,7 +63,7 @@ class Node:
     def begin(self):
         self.host.run("pgbastion config init --bootstrap && systemctl enable --now pgbastion && pgbastion wait healthy --timeout 60s")
         self.host.run(f"""runuser -u postgres -- sh -c '
-            sed -i "1i host postgres chaos samehost trust" {DATA}/pg_hba.conf
+            sed -i "1i host postgres chaos samenet trust" {DATA}/pg_hba.conf
             psql --port=5434 -c "SELECT pg_reload_conf()" -c "CREATE ROLE chaos LOGIN" -c "CREATE TABLE ledger (number int)" \\
                 -c "GRANT ALL ON ledger TO chaos"'""")
         self.say(self.ask("pgbastion status"))
