@@ -51,6 +51,12 @@ package struct ArchiveSource {
         guard let cluster = state.cluster else {
             throw BastionError(.preconditionFailed, "there is no cluster whose state could be stored", hint: "`pgbastion status`")
         }
+        // Limit: a ustar header has 11 octal digits for the time.
+        if let time = request.createdAt, !(0...0o777_7777_7777).contains(time) {
+            throw BastionError(
+                .invalidRequest, "the creation time \(time) is not between 1970 and March 2242",
+                hint: "SOURCE_DATE_EPOCH and created_at are seconds since 1970")
+        }
         let archived = try RedactedState(state)
         // Voters report the digest of the state they hold, secrets included.
         let agreed = agreement(archived.originalSHA256)

@@ -91,6 +91,12 @@ import Testing
         #expect(try !reads { $0["nodes"] = .array([]) })
     }
 
+    @Test(arguments: [Int64.min, .min + 1, .max]) func `an extreme integer comes back as it was`(time: Int64) throws {
+        let bench = StateBench.synchronous()
+        bench.must(.recordBackup(BackupRecord(id: "i", series: "s", at: time, node: name("a"), exitStatus: 0)))
+        #expect(try roundTrip(bench.state).backups?.map(\.at) == [time])
+    }
+
     @Test func `no digit of a float and no large integer stands in the document`() throws {
         let bench = StateBench.synchronous()
         bench.must(.recordBackup(BackupRecord(id: "i", series: "s", at: 1, node: name("a"), exitStatus: 0)))

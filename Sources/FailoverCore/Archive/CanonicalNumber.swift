@@ -5,7 +5,7 @@ enum CanonicalNumber {
     static let largestInteger: Int64 = (1 << 53) - 1
 
     static func value<N: FixedWidthInteger>(_ number: N) -> JSONValue {
-        guard let small = Int64(exactly: number), abs(small) <= largestInteger else { return .string(String(number)) }
+        guard let small = Int64(exactly: number), small.magnitude <= largestInteger else { return .string(String(number)) }
         return .integer(small)
     }
 }

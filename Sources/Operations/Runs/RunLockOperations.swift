@@ -90,6 +90,10 @@ package enum RunRecordOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> RunNote {
         let summary = try JSONText.decode(RunSummary.self, from: Array(input.summary.utf8))
+        // Safety: backups contain the summary, and fail on a number that canonical JSON cannot hold.
+        guard [summary.startedAt, summary.endedAt ?? 0].allSatisfy({ Timestamp.secondsRange.contains($0 / 1_000) }) else {
+            throw BastionError(.invalidRequest, "a time of the run is not in the years 1 to 9999", hint: "give milliseconds since 1970")
+        }
         return RunNote(try await context.submit(.recordRun(summary)))
     }
 }

@@ -2,6 +2,9 @@ import ClusterModel
 
 /// RFC 3339 times in UTC as the cluster view carries them.
 package enum Timestamp {
+    /// The years 1 to 9999, which RFC 3339 can express, in seconds since 1970.
+    package static let secondsRange: ClosedRange<Int64> = -62_135_596_800...253_402_300_799
+
     /// Seconds since 1970; nil when `text` is not `YYYY-MM-DDTHH:MM:SS[.fraction]Z`.
     package static func seconds(_ text: String) -> Double? {
         guard text.hasSuffix("Z"), text.utf8.count >= 20 else { return nil }
