@@ -1,6 +1,10 @@
-"""A check beside schemathesis's own."""
+"""A check beside schemathesis's own, and the two rules of every query string that the schemas do not state."""
+
+from urllib.parse import parse_qsl, urlsplit
 
 import schemathesis
+from schemathesis.core.failures import AcceptedNegativeData
+from schemathesis.openapi.checks import RejectedPositiveData
 
 
 @schemathesis.check
@@ -9,3 +13,14 @@ def status_500_is_an_outcome(ctx, response, case):
     if response.status_code == 500:
         code = response.json()["error"]["code"]
         assert code in ("failed", "incomplete"), f"500 with the error code {code}"
+
+
+@schemathesis.hook
+def filter_failure(ctx, failure, case, response):
+    """A NUL byte is refused, and a flag without a value is true."""
+    query = parse_qsl(urlsplit(response.request.url).query, keep_blank_values=True)
+    if isinstance(failure, RejectedPositiveData):
+        return not (response.status_code == 400 and any("\0" in value for _, value in query))
+    if isinstance(failure, AcceptedNegativeData) and "was boolean" in failure.message:
+        return not any(value == "" and f"`{name}` in query" in failure.message for name, value in query)
+    return True
