@@ -1,6 +1,6 @@
 """With default settings and under write load, a disturbance that ends by itself costs no restart, no session and no row.
 
-DISTURBANCE_ROUNDS is the number of repetitions (default: 20). With OLD_PROGRAM, a cluster is also upgraded under these disturbances.
+TIMES is the number of repetitions (default: 20). With OLD_PROGRAM, a cluster is also upgraded under these disturbances.
 """
 
 import os
