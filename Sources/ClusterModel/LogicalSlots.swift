@@ -54,9 +54,9 @@ package struct PermanentSlot: Sendable, Codable, Hashable, CustomStringConvertib
 
 extension SlotFacts {
     /// A logical slot that outlives a change of the primary. Those with which a subscription copies its tables are made anew.
-    package var isCarried: Bool {
-        !isPhysical && isTemporary != true && !(name.hasPrefix("pg_") && name.contains("_sync_"))
-    }
+    package var isCarried: Bool { !isPhysical && isTemporary != true && !SlotFacts.isForTableSynchronization(name: name) }
+
+    package static func isForTableSynchronization(name: String) -> Bool { name.hasPrefix("pg_") && name.contains("_sync_") }
 }
 
 extension [SlotFacts] {

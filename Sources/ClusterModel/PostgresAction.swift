@@ -21,7 +21,8 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     /// AG26, on a stopped replica: copy these logical slots from `primary`; the next start finds them.
     case copySlots(from: PostgresEndpoint, [String])
     /// Before a promotion: remove copies of logical slots that are not ready, and end what still works on the others.
-    case dropCopies([String])
+    /// A copy that reaches its slot's final position stays: the former primary retained all that is needed from there on.
+    case dropCopies([String], finalPositions: [String: LSN] = [:])
     /// After a switchover: what the consumers had confirmed to the old primary when it ended. Primary only.
     case advanceSlots([String: LSN])
     /// After a failover: advance WAL by at least `walGapStepBytes`. Primary only.

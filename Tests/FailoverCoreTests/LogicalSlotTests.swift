@@ -114,6 +114,25 @@ import Testing
         #expect(bench.jobs.contains(.dropCopies(["young"])))
     }
 
+    @Test(arguments: [true, false])
+    func `only a switchover advances an unready copy instead of dropping it (AG26)`(isSwitchover: Bool) {
+        let bench = AgentBench("b")
+        tell(bench, slots: [slot("cdc"), slot("lost")])
+        _ = run(bench, seconds: 3, finding: [SlotCopy("cdc", .settling), SlotCopy("lost", .impossible)])
+        bench.assignedToB()
+        bench.context.state.operation = operation(
+            "op", isSwitchover ? .switchover : .failover, from: "a", to: "b", fromToken: 1, ballot: 2, automatic: false)
+        bench.context.state.operation?.phase = .promote
+        var former = report("a", .stopped, lsn: 900)
+        former.stopped?.slots = ["cdc": LSN(800), "lost": LSN(100)]
+        bench.context.leaderReport = ClusterReport(
+            term: 1, sequence: 2, items: [.init(report: former, ageMilliseconds: 0)], orders: [:], peers: [], votersReachable: 3,
+            splitBrain: false)
+        bench.context.guardStatus = status("b", .armed, token: 2)
+        for _ in 0..<6 { bench.turn() }
+        #expect(bench.jobs.contains(.dropCopies(["cdc"], finalPositions: isSwitchover ? ["cdc": LSN(800)] : [:])))
+    }
+
     @Test func `a restarted daemon has the recorded unready copies dropped before the promotion (AG26)`() {
         let bench = AgentBench("b")
         bench.context.facts?.server?.slots = [slot("cdc")]
@@ -229,6 +248,32 @@ import Testing
         bench.reports[name("b")]?.slotCopies = impossible
         bench.step()
         #expect(bench.cluster.state.operation?.phase == .checkpoint && bench.policy.explanation.contains("cdc"))
+    }
+
+    private func switchoverAfterStop(copy: SlotCopy.State, finalSlots: [String], targetSlots: [SlotFacts]) -> PolicyBench {
+        let bench = switchoverAfterCheckpoint(copies: [SlotCopy("cdc", copy)])
+        bench.cluster.must(.advanceOperation(id: "sw", from: .hold, to: .stop, detail: ""))
+        bench.set("a", .stopped, lsn: 1000)
+        bench.set("b", .replica, lsn: 1000)
+        bench.reports[name("a")]?.stopped?.slots = Dictionary(uniqueKeysWithValues: finalSlots.map { ($0, LSN(900)) })
+        bench.reports[name("b")]?.facts?.server?.slots = targetSlots
+        return bench
+    }
+
+    @Test func `a switchover is undone for a slot that was created or invalidated after the check (AG26)`() {
+        #expect(switchoverAfterStop(copy: .ready, finalSlots: ["cdc", "late"], targetSlots: [slot("cdc")]).step().advancedTo == .undo)
+        var invalidated = slot("cdc")
+        invalidated.walStatus = "lost"
+        #expect(switchoverAfterStop(copy: .ready, finalSlots: ["cdc"], targetSlots: [invalidated]).step().advancedTo == .undo)
+    }
+
+    @Test func `a switchover is not undone for an abandoned or table synchronization slot, nor after the fence (AG26)`() {
+        let abandoning = switchoverAfterStop(copy: .impossible, finalSlots: ["cdc", "pg_16394_sync_16385_7"], targetSlots: [])
+        #expect(abandoning.decide().orders[name("a")] != nil)
+        let fenced = switchoverAfterStop(copy: .ready, finalSlots: ["cdc"], targetSlots: [slot("cdc")])
+        #expect(fenced.decide().orders[name("a")] != nil)
+        fenced.reports[name("b")]?.facts?.server?.slots = []
+        #expect(fenced.decide().command == nil)
     }
 
     @Test func `an older program carries nothing`() {

@@ -10,9 +10,10 @@ package struct SlotLedger: Sendable, Hashable {
     /// The copies that must not survive a promotion. That is all of them once WAL of a later timeline is here: its primary may have
     /// vacuumed catalog rows that they need before this replica's feedback reached it, which PostgreSQL 14 and 15 do not notice.
     package func unready(walTimeline: UInt32) -> [String] {
-        let isOutdated: Bool = timeline.map { $0 < walTimeline } ?? false
-        return isReady.filter { isOutdated || !$0.value }.keys.sorted()
+        isReady.filter { isOutdated(walTimeline: walTimeline) || !$0.value }.keys.sorted()
     }
+
+    package func isOutdated(walTimeline: UInt32) -> Bool { timeline.map { $0 < walTimeline } ?? false }
 
     /// One line per copy: its name, then `ready` or `unready`. The last line is `on timeline N`.
     package var text: String {

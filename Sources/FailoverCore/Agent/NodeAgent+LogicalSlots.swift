@@ -64,14 +64,16 @@ extension NodeAgent {
     /// Before a promotion: a copy that is not ready would give its consumer wrong changes, so it is better gone. nil: there is none.
     mutating func dropUnreadyCopies(_ c: AgentContext) -> AgentStep? {
         let settling = (memory.slots.copies ?? []).filter { $0.state == .settling }.map(\.name)
-        let unready = hasDivergedFromLaterPrimary(c) ? c.server?.slots.carried.map(\.name) ?? [] : settling
+        let hasDiverged = hasDivergedFromLaterPrimary(c)
+        let unready = hasDiverged ? c.server?.slots.carried.map(\.name) ?? [] : settling
         var isCarrying = false
         if case .carrySlots = memory.backgroundJob { isCarrying = true }
         // Only the adapter's durable record tells which copies are still ready, after a restart or WAL from another primary.
         let hasCopies = c.server?.slots.carried.isEmpty == false
         guard !unready.isEmpty || isCarrying || hasCopies, !memory.slots.isSorted else { return nil }
         memory.slots.isSorted = true
-        return .act(.dropCopies(unready))
+        let mayAdvance = c.state.operation?.kind == .switchover && !hasDiverged
+        return .act(.dropCopies(unready, finalPositions: mayAdvance ? memory.slots.finalPositions : [:]))
     }
 
     /// Its WAL continues past the fork of a timeline that has served. A consumer's position from there would skip rows here.

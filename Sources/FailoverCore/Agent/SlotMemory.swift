@@ -79,6 +79,12 @@ struct SlotMemory: Sendable {
         return now
     }
 
+    /// `confirmed`, for the slots of which this server has a valid copy.
+    var finalPositions: [String: LSN] {
+        let valid = (copies ?? []).filter { $0.state == .ready || $0.state == .settling }.map(\.name)
+        return confirmed.filter { valid.contains($0.key) }
+    }
+
     /// Asked once by the new primary.
     mutating func takeConfirmed() -> [String: LSN]? {
         defer { confirmed = [:] }

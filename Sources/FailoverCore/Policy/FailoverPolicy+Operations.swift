@@ -325,6 +325,9 @@ extension FailoverPolicy {
             return
         }
         guard c.state.primary?.released != nil else {
+            if let slot = memory.switchoverSlots.firstMissingSlot(of: stopped, on: target) {
+                return advance(operation, .undo, "the target lacks logical slot \"\(slot)\"; repeat the switchover to copy it", &d)
+            }
             if let from = operation.from { d.orders[from] = .fence(operation.fromToken, reason: "SW: released") }
             return
         }

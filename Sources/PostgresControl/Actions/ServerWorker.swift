@@ -117,7 +117,8 @@ actor ServerWorker: ServerComponent {
         case .copySlots(let primary, let names):
             try requireStopped()
             try await slotCopies.copy(names, through: SourceServer(endpoint: primary, input: input).session(user: input.rewindUser))
-        case .dropCopies(let names): try await slotCopies.dropUnready(including: names, version: version())
+        case .dropCopies(let names, let positions):
+            try await slotCopies.dropUnready(including: names, finalPositions: positions, version: version())
         case .advanceSlots(let positions): try await slotCopies.advance(to: positions, version: version())
         case .leaveGap: try await WALGapWriter(session: session).extendGap()
         case .keepSlots(let wanted): try await slots.keepSlots(wanted)

@@ -38,9 +38,8 @@ actor LogicalSlotCopies {
         }
         let originals: [SlotRow] = (tables.last?.rows ?? []).map { SlotRow($0) }
         let own: [SlotRow] = try await ownSlots(version)
-        let replayed: String? = try await session.query("SELECT pg_last_wal_replay_lsn()", purpose: "ask for the replayed position").value
         var state: LogicalSlotPlan.Input = LogicalSlotPlan.Input(
-            primary: originals, replica: own, replayed: replayed.flatMap { LSN($0) } ?? .zero,
+            primary: originals, replica: own, replayed: try await replayedPosition(),
             heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
         // What the agent decided, since it also selects the slots to copy. The server's own value may be overridden.
         state.synchronizesFailoverSlots = !SlotSettings.isSynchronizationOff(in: try Files.read(input.settingsFile) ?? "")
@@ -115,18 +114,43 @@ actor LogicalSlotCopies {
     // MARK: - Promotion
 
     /// Drops the named copies and those that the ledger records as unready, and terminates sessions that advance the others.
-    func dropUnready(including names: [String], version: PostgresVersion) async throws(BastionError) {
+    /// A copy that can be advanced to its entry in `finalPositions` is kept.
+    func dropUnready(including names: [String], finalPositions: [String: LSN], version: PostgresVersion) async throws(BastionError) {
         _ = try await session.query(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '\(LogicalSlotCopies.applicationName)'",
             purpose: "terminate the sessions that advance slots")
         var failure: BastionError?
         var unready: [String] = names
-        do { unready += try loadLedger().unready(walTimeline: try newestWALTimeline()) } catch { failure = error }
+        do throws(BastionError) {
+            let (ledger, timeline) = (try loadLedger(), try newestWALTimeline())
+            unready += ledger.unready(walTimeline: timeline)
+            // Limit: clients wait meanwhile.
+            let deadline = Deadline.after(.seconds(5))
+            for (name, end) in finalPositions where unready.contains(name) && !ledger.isOutdated(walTimeline: timeline) {
+                guard await catchUp(slot: name, to: end, deadline: deadline, version: version) else { continue }
+                unready.removeAll { $0 == name }
+                try updateLedger { $0.isReady[name] = true }
+            }
+        } catch {
+            failure = error
+        }
         // PostgreSQL refuses to drop a slot that it synchronizes. Each other one is tried, whatever becomes of the rest.
         for slot in try await ownSlots(version) where unready.contains(slot.name) && slot.database != nil && !slot.isSynced {
             do { try await drop(slot.name) } catch { failure = failure ?? error }
         }
         if let failure { throw failure }
+    }
+
+    /// Whether the copy has reached `end`. Replay may still be behind, and a terminated session may still hold the slot.
+    private func catchUp(slot name: String, to end: LSN, deadline: Deadline, version: PostgresVersion) async -> Bool {
+        while let slot = try? await ownSlots(version).first(where: { $0.name == name }), !slot.isLost, !slot.isSynced {
+            if slot.confirmed ?? .zero >= end { return true }
+            guard !deadline.isOver, let replayed = try? await replayedPosition() else { return false }
+            let result = replayed >= end && !slot.isActive ? try? await advance(slot, to: end) : nil
+            if result == .unusable { return false }
+            if result == nil { try? await Task.sleep(for: .milliseconds(20)) }
+        }
+        return false
     }
 
     /// The slots of a primary are no copies.
@@ -224,6 +248,11 @@ actor LogicalSlotCopies {
         var ledger: SlotLedger = stored
         change(&ledger)
         if ledger != stored { try DurableFiles.write(ledger.text, to: ledgerFile) }
+    }
+
+    private func replayedPosition() async throws(BastionError) -> LSN {
+        let text = try await session.query("SELECT pg_last_wal_replay_lsn()", purpose: "ask for the replayed position").value
+        return text.flatMap { LSN($0) } ?? .zero
     }
 
     private func ownSlots(_ version: PostgresVersion) async throws(BastionError) -> [SlotRow] {

@@ -93,8 +93,13 @@ final class SimLogicalSlots {
 
     var unready: [String] { ledger.unready(walTimeline: postgres.files.timeline) }
 
-    func dropUnready(including names: [String]) {
-        for name in names + unready { drop(name) }
+    func dropUnready(including names: [String], finalPositions: [String: LSN]) {
+        let positions = ledger.isOutdated(walTimeline: postgres.files.timeline) ? [:] : finalPositions
+        for name in names + unready {
+            let end = positions[name]?.rawValue ?? .max
+            advance(name, to: end)
+            if postgres.files.slots[name]?.confirmed ?? 0 >= end { ledger.isReady[name] = true } else { drop(name) }
+        }
     }
 
     func deleteSlotsAfterDemotion(keepsCopies: Bool) {

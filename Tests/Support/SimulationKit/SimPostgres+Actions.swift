@@ -198,7 +198,7 @@ extension SimPostgres {
     private func changeSlots(by action: PostgresAction) {
         switch action {
         case .ensureRoles: logicalSlots.clearLedger()
-        case .dropCopies(let names): logicalSlots.dropUnready(including: names)
+        case .dropCopies(let names, let positions): logicalSlots.dropUnready(including: names, finalPositions: positions)
         case .advanceSlots(let positions): for (name, position) in positions { logicalSlots.advance(name, to: position.rawValue) }
         case .leaveGap: writeWAL(bytes: PostgresAction.walGapStepBytes)
         default: break
