@@ -52,6 +52,16 @@ import Testing
         #expect(carrying.last == true)
     }
 
+    @Test func `an invalidated copy stops being ready before the next comparison with the primary (AG26)`() {
+        let bench = AgentBench("b")
+        tell(bench, slots: [slot("cdc")])
+        _ = run(bench, seconds: 3, finding: [SlotCopy("cdc", .ready)])
+        bench.context.facts?.server?.slots = [slot("cdc")]
+        bench.context.facts?.server?.slots[0].walStatus = "lost"
+        _ = bench.evaluate()
+        #expect(bench.agent.report(bench.context, version: "1").slotCopies?.map(\.state) == [.settling])
+    }
+
     @Test func `a replica restarts for a slot that has lasted, once (AG26)`() {
         let bench = AgentBench("b")
         tell(bench, slots: [slot("cdc")], others: [("c", [])])

@@ -45,6 +45,11 @@ struct SlotMemory: Sendable {
 
     mutating func observe(_ c: AgentContext) {
         if c.guardStatus?.postmasterPID != nil { isCopied = false } else { copies = nil }
+        // The next comparison with the primary may be 10 s away, and a switchover would rely on the copy until then.
+        for slot in c.server?.slots ?? [] where slot.walStatus == "lost" {
+            guard let index = copies?.firstIndex(where: { $0.name == slot.name && $0.state == .ready }) else { continue }
+            copies?[index] = SlotCopy(slot.name, .settling, reason: "PostgreSQL has invalidated it")
+        }
         if let operation = c.state.operation, operation.phase == .promote, c.state.primary?.node == c.me, let from = operation.from,
             let stopped = c.report(of: from)?.stopped, stopped.isCleanShutdown
         {
