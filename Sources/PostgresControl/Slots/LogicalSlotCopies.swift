@@ -127,9 +127,13 @@ actor LogicalSlotCopies {
             // Limit: clients wait meanwhile.
             let deadline = Deadline.after(.seconds(5))
             for (name, end) in finalPositions where unready.contains(name) && !ledger.isOutdated(walTimeline: timeline) {
-                guard await catchUp(slot: name, to: end, deadline: deadline, version: version) else { continue }
-                unready.removeAll { $0 == name }
-                try updateLedger { $0.isReady[name] = true }
+                do throws(BastionError) {
+                    guard try await catchUp(slot: name, to: end, deadline: deadline, version: version) else { continue }
+                    unready.removeAll { $0 == name }
+                    try updateLedger { $0.isReady[name] = true }
+                } catch {
+                    failure = failure ?? error
+                }
             }
         } catch {
             failure = error
@@ -141,16 +145,28 @@ actor LogicalSlotCopies {
         if let failure { throw failure }
     }
 
-    /// Whether the copy has reached `end`. Replay may still be behind, and a terminated session may still hold the slot.
-    private func catchUp(slot name: String, to end: LSN, deadline: Deadline, version: PostgresVersion) async -> Bool {
-        while let slot = try? await ownSlots(version).first(where: { $0.name == name }), !slot.isLost, !slot.isSynced {
-            if slot.confirmed ?? .zero >= end { return true }
-            guard !deadline.isOver, let replayed = try? await replayedPosition() else { return false }
-            let result = replayed >= end && !slot.isActive ? try? await advance(slot, to: end) : nil
-            if result == .unusable { return false }
-            if result == nil { try? await Task.sleep(for: .milliseconds(20)) }
+    /// Fails unless the copy reaches `end`. Replay may still be behind, and a terminated session may still hold the slot.
+    ///
+    /// - Returns: false if there is no such copy, or PostgreSQL synchronizes it.
+    private func catchUp(slot name: String, to end: LSN, deadline: Deadline, version: PostgresVersion) async throws(BastionError) -> Bool {
+        var cause = "replay has not reached \(end), or the slot is in use"
+        while true {
+            guard let slot = try await ownSlots(version).first(where: { $0.name == name }), !slot.isSynced else { return false }
+            if !slot.isLost, slot.confirmed ?? .zero >= end { return true }
+            if deadline.isOver { break }
+            var result: AdvanceResult? = slot.isLost ? .unusable : nil
+            do throws(BastionError) {
+                if result == nil, !slot.isActive, try await replayedPosition() >= end { result = try await advance(slot, to: end) }
+            } catch {
+                cause = error.detail ?? error.message
+            }
+            if result == .unusable {
+                cause = "the WAL or catalog rows that it needs are gone"
+                break
+            }
+            do { if result == nil { try await Task.sleep(for: .milliseconds(20)) } } catch { break }
         }
-        return false
+        throw BastionError(.failed, "could not keep logical slot \"\(name)\"", detail: cause)
     }
 
     /// The slots of a primary are no copies.
