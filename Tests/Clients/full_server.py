@@ -3,11 +3,27 @@
 import contextlib
 import signal
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from deployment import PASSWORD
+from deployment import DATABASE, PASSWORD, USER
 from Lab import expect
 from Lab.loopback import query, send, wait
+from protocol import Connection
+
+GRANT_LIFETIME_SECONDS = 2
+
+
+class BurstConnection(Connection):
+    """Sends its startup message at the same time as the others that share the barrier."""
+
+    def __init__(self, deployment, node, barrier):
+        self.barrier = barrier
+        super().__init__(node.writes, user=USER, database=DATABASE, password=PASSWORD, authority=deployment.authority)
+
+    def _start_tls(self, authority):
+        super()._start_tls(authority)
+        self.barrier.wait(timeout=20)
 
 
 class GreedyApplication:
@@ -51,8 +67,12 @@ def queue(deployment):
         expect(all("no connection slot" in text for text in application.refusals), f"PostgreSQL refused: {application.refusals}")
         deployment.connect(node, user="chief").close()
         deployment.edit("queue_timeout: 1s", "queue_timeout: 25s")
-        waiting = [pool.submit(deployment.connect, node) for _ in range(3)]
+        # The burst must arrive before the proxy learns again that the server is full.
+        time.sleep(GRANT_LIFETIME_SECONDS)
+        barrier = threading.Barrier(3)
+        waiting = [pool.submit(BurstConnection, deployment, node, barrier) for _ in range(barrier.parties)]
         wait("one of three finds the queue full", 20, lambda: any(client.done() for client in waiting))
+        application.sessions.append(deployment.connect(node, user="chief"))
         while not all(client.done() for client in waiting) and application.sessions:
             application.sessions.pop().close()
             with contextlib.suppress(TimeoutError):

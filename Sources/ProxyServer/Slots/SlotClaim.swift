@@ -40,31 +40,38 @@ final class SlotClaim {
         case .admitted:
             state = .connecting
             then(nil)
-        case .queueFull:
-            host.note(.queued(.queueFull, backend: node))
-            then(.serverFull(node.rawValue, outcome: "\(options.size) clients are waiting"))
         case .waiting(let ticket):
             state = .waiting(ticket: ticket)
             onWait()
-            watch(ticket: ticket, user: user, until: .now + options.timeout) {
-                then(.serverFull(self.node.rawValue, outcome: "no connection slot became free within \(options.timeout.inSeconds) s"))
+            watch(user: user, options: options, until: .now + options.timeout) { [self] outcome, text in
+                release()
+                host.note(.queued(outcome, backend: node))
+                then(.serverFull(node.rawValue, outcome: text))
             }
         }
     }
 
-    private func watch(ticket: Int, user: String?, until deadline: ContinuousClock.Instant, onTimeout: @escaping () -> Void) {
+    private func watch(
+        user: String?, options: QueueOptions, until deadline: ContinuousClock.Instant,
+        refuse: @escaping (ProxyEvent.QueueOutcome, _ text: String) -> Void
+    ) {
         timer = host.loop.schedule(after: hasFoundFull ? max(.zero, deadline - .now) : Self.noticeableWait) { [self] in
-            if hasFoundFull {
-                host.note(.queued(.timeout, backend: node))
-                return onTimeout()
-            }
+            if hasFoundFull { return refuse(.timeout, "no connection slot became free within \(options.timeout.inSeconds) s") }
             hasFoundFull = queue.isFull(server: node)
-            if hasFoundFull, let user {
-                host.surroundings.roles.lookUp(RoleQuestion(role: user, server: node, acceptsReplica: true), on: host.loop) { [self] role in
-                    if role?.mayUseReservedSlots == true { queue.notePrivileged(ticket: ticket, server: node) }
-                }
+            watch(user: user, options: options, until: deadline, refuse: refuse)
+            guard hasFoundFull else { return }
+            lookUpPrivilege(of: user) { [self] isPrivileged in
+                guard case .waiting(let ticket) = state else { return }
+                if queue.claimPlace(ticket: ticket, server: node, isPrivileged: isPrivileged, size: options.size) { return }
+                refuse(.queueFull, "\(options.size) clients are waiting")
             }
-            watch(ticket: ticket, user: user, until: deadline, onTimeout: onTimeout)
+        }
+    }
+
+    private func lookUpPrivilege(of user: String?, then: @escaping (_ mayUseReservedSlots: Bool) -> Void) {
+        guard let user else { return then(false) }
+        host.surroundings.roles.lookUp(RoleQuestion(role: user, server: node, acceptsReplica: true), on: host.loop) { role in
+            then(role?.mayUseReservedSlots == true)
         }
     }
 

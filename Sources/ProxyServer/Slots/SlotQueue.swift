@@ -20,7 +20,6 @@ final class SlotQueue: Sendable {
     enum Entry {
         case admitted
         case waiting(ticket: Int)
-        case queueFull
     }
 
     private struct Waiter {
@@ -87,9 +86,6 @@ final class SlotQueue: Sendable {
             server.admit()
             return (.admitted, isAging && !exchange(&server.isAsking, with: true))
         }
-        if server.isFull, !isExpired, server.waiters.count >= options.size {
-            return (.queueFull, isAging && !exchange(&server.isAsking, with: true))
-        }
         let added: Waiter = waiter()
         server.waiters.append(added)
         return (.waiting(ticket: added.ticket), !exchange(&server.isAsking, with: true))
@@ -104,13 +100,20 @@ final class SlotQueue: Sendable {
         if asks { ask(node) }
     }
 
-    func isFull(server node: NodeName) -> Bool { servers.withLock { $0[node]?.isFull == true } }
+    func isFull(server node: NodeName) -> Bool {
+        servers.withLock { $0[node]?.isFull == true && $0[node]?.isOlder(than: SlotGrant.lifetime) == false }
+    }
 
-    func notePrivileged(ticket: Int, server node: NodeName) {
+    /// Whether fewer than `size` clients are ahead of this one. A privileged client counts only its kind, and one of those always fits.
+    ///
+    /// `enter` cannot decide this: a burst may arrive before the answer that the server is full, and the role is known later still.
+    func claimPlace(ticket: Int, server node: NodeName, isPrivileged: Bool, size: Int) -> Bool {
         servers.withLock { servers in
-            if let index = servers[node]?.waiters.firstIndex(where: { $0.ticket == ticket }) {
-                servers[node]?.waiters[index].isPrivileged = true
-            }
+            guard let index = servers[node]?.waiters.firstIndex(where: { $0.ticket == ticket }) else { return true }
+            guard isPrivileged else { return index < size }
+            guard servers[node]?.waiters.count(where: \.isPrivileged) ?? 0 < max(1, size) else { return false }
+            servers[node]?.waiters[index].isPrivileged = true
+            return true
         }
     }
 
