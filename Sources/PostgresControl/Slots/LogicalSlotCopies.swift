@@ -5,6 +5,7 @@ import Host
 /// AG26: this server's copies of the primary's logical slots. It reads both servers, and executes a `LogicalSlotPlan`.
 actor LogicalSlotCopies {
     private static let applicationName: String = "pgbastion_slots"
+    private static let unusableReason: String = "the WAL or catalog rows that it needs are gone"
 
     private let input: PostgresSettingsInput
     private let reader: FactsReader
@@ -66,7 +67,7 @@ actor LogicalSlotCopies {
             do throws(BastionError) {
                 if case .advance(let slot, let position) = action {
                     isGone = try await advance(slot, to: position) == .unusable
-                    if isGone { reason = "the WAL or catalog rows that it needs are gone" }
+                    if isGone { reason = Self.unusableReason }
                 }
                 if isGone || action == .drop(name) { try await drop(name) }
             } catch {
@@ -124,7 +125,7 @@ actor LogicalSlotCopies {
         do throws(BastionError) {
             let (ledger, timeline) = (try loadLedger(), try newestWALTimeline())
             unready += ledger.unready(walTimeline: timeline)
-            // Limit: clients wait meanwhile.
+            // Limit: clients wait meanwhile. An advance that has started may take longer, since cancelling it would lose the slot.
             let deadline = Deadline.after(.seconds(5))
             for (name, end) in finalPositions where unready.contains(name) && !ledger.isOutdated(walTimeline: timeline) {
                 do throws(BastionError) {
@@ -149,24 +150,24 @@ actor LogicalSlotCopies {
     ///
     /// - Returns: false if there is no such copy, or PostgreSQL synchronizes it.
     private func catchUp(slot name: String, to end: LSN, deadline: Deadline, version: PostgresVersion) async throws(BastionError) -> Bool {
+        func failure(cause: String) -> BastionError { BastionError(.failed, "could not keep logical slot \"\(name)\"", detail: cause) }
         var cause = "replay has not reached \(end), or the slot is in use"
-        while true {
-            guard let slot = try await ownSlots(version).first(where: { $0.name == name }), !slot.isSynced else { return false }
-            if !slot.isLost, slot.confirmed ?? .zero >= end { return true }
-            if deadline.isOver { break }
-            var result: AdvanceResult? = slot.isLost ? .unusable : nil
+        var result: AdvanceResult?
+        while let slot = try await ownSlots(version).first(where: { $0.name == name }), !slot.isSynced {
+            if slot.isLost || result == .unusable { throw failure(cause: Self.unusableReason) }
+            if slot.confirmed ?? .zero >= end { return true }
+            if deadline.isOver { throw failure(cause: cause) }
             do throws(BastionError) {
-                if result == nil, !slot.isActive, try await replayedPosition() >= end { result = try await advance(slot, to: end) }
+                if !slot.isActive, try await replayedPosition() >= end {
+                    result = try await advance(slot, to: end)
+                    continue
+                }
             } catch {
                 cause = error.detail ?? error.message
             }
-            if result == .unusable {
-                cause = "the WAL or catalog rows that it needs are gone"
-                break
-            }
-            do { if result == nil { try await Task.sleep(for: .milliseconds(20)) } } catch { break }
+            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw failure(cause: cause) }
         }
-        throw BastionError(.failed, "could not keep logical slot \"\(name)\"", detail: cause)
+        return false
     }
 
     /// The slots of a primary are no copies.
@@ -178,7 +179,7 @@ actor LogicalSlotCopies {
             guard let end = positions[slot.name], slot.database != nil, !slot.isActive, slot.confirmed ?? .zero < end else { continue }
             guard try await advance(slot, to: end) == .unusable else { continue }
             try await drop(slot.name)
-            throw BastionError(.failed, "dropped slot \"\(slot.name)\": the WAL or catalog rows that it needs are gone")
+            throw BastionError(.failed, "dropped slot \"\(slot.name)\": \(Self.unusableReason)")
         }
     }
 
