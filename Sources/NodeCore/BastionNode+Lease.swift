@@ -31,6 +31,7 @@ extension BastionNode {
             deny(request, reason)
             return
         }
+        leaseRelay.recordAccepted(request)
         raft.read(context: context)  // LE7: a round begun after acceptance
     }
 
@@ -58,7 +59,8 @@ extension BastionNode {
     /// A grant for another node's daemon is passed on once, to the primary that it is for, which judges it (LE3).
     mutating func received(_ grant: LeaseGrant, from: MemberID) {
         if grant.daemon == identity.daemon {
-            leaseRenewer.accept(grant, state: state, guardStatus: guardStatus, now: now, effects: &effects)
+            let isFromLeader = from.rawValue == raft.leader?.rawValue
+            leaseRenewer.accept(grant, isFromLeader: isFromLeader, state: state, guardStatus: guardStatus, now: now, effects: &effects)
         } else if let primary = state.primary, primary.token == grant.token, primary.memberID != from {
             send(.leaseGrant(grant), to: primary.memberID)
         }

@@ -30,6 +30,8 @@ ROUND_TRIP_MS = 30
 OUTAGE_LIMIT_SECONDS = 5
 # When every awaited replica falls silent: `synchronous.degrade_after`, and time to notice it and to change the set.
 STALL_LIMIT_SECONDS = 7
+# TCP delivers the lease requests of a primary that receives nothing for up to 4 s. The wait for its lease starts at the last one.
+SEND_ONLY_LIMIT_SECONDS = 8
 # Longer than every timeout that could end the wait for another site.
 CUT_SECONDS = 20
 REMOTE = {"synchronous.site": "remote"}
@@ -114,14 +116,14 @@ def test_links_are_cut(lab, sites, direction):
     def cut(near, far):
         return cluster.network.cut(*((far, near) if direction == "inward" else (near, far)), both_ways=direction == "both")
 
-    def hold_and_check():
+    def hold_and_check(limit=STALL_LIMIT_SECONDS):
         time.sleep(CUT_SECONDS)
         cluster.wait_for_writes(cluster.network.machines(lab.primary().site))
         lab.check_single_writer()
         expect_acknowledged_rows(lab)
         stall = longest_pause(lab.writers, began, time.monotonic())
         lab.log(f"the primary is {lab.primary().name}; commits stalled for {stall:.2f} s")
-        expect(stall <= STALL_LIMIT_SECONDS, f"commits stalled for {stall:.2f} s")
+        expect(stall <= limit, f"commits stalled for {stall:.2f} s")
 
     for leader_site in ("third", "other"):
         near = cluster.wait_until_survivable().site
@@ -131,9 +133,12 @@ def test_links_are_cut(lab, sites, direction):
         with cut(near, other_site(near)):
             hold_and_check()
 
-    near, began = cluster.wait_until_survivable().site, time.monotonic()
+    near, witness = cluster.wait_until_survivable().site, cluster.network.machines("third")[0]
+    witness.run(f"pgbastion raft transfer {witness.name} --yes")
+    term, began = witness.status()["raft"]["term"], time.monotonic()
     with cut(near, other_site(near)), cut(near, "third"):
-        hold_and_check()
+        hold_and_check(SEND_ONLY_LIMIT_SECONDS if direction == "inward" else STALL_LIMIT_SECONDS)
+        expect(witness.status()["raft"]["term"] == term, "a change of the Raft leader has restarted the wait for the lease")
         expect(lab.primary().site != near, "the primary has stayed in a site without a majority")
     cluster.wait_until_survivable()
 

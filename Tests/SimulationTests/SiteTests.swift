@@ -59,6 +59,37 @@ import Testing
         #expect(sim.machines[0].client.longestPause < seconds(7) && sim.checks.violation == nil)
     }
 
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func `RA17 leadership stays while a site that receives nothing is replaced`(seed: UInt64) throws {
+        let sim = try cluster(seed: seed)
+        let leader = try #require(sim.leader)
+        for far in 2...4 { for near in 0...1 { sim.network.set(far, near, isCut: true) } }
+        #expect(sim.run(atMost: seconds(8)) { sim.leader !== leader || sim.site(of: sim.primary) == "west" })
+        #expect(sim.leader === leader && sim.checks.violation == nil)
+    }
+
+    @Test(arguments: [[(0, 4)], [(4, 0)], [(0, 4), (4, 0)]])
+    func `RA17 leadership moves when only other members reach the primary`(links: [(Int, Int)]) throws {
+        let sim = try cluster(seed: 1)
+        try #require(sim.leader === sim.machines[4])
+        for (source, target) in links { sim.network.set(source, target, isCut: true) }
+        #expect(sim.run(atMost: seconds(5)) { sim.leader != nil && sim.leader !== sim.machines[4] })
+        sim.run(for: seconds(10))
+        #expect(sim.checks.newestState.lastToken == FencingToken(1) && sim.checks.violation == nil)
+    }
+
+    @Test func `RA17 a leader beside a failed primary replaces it before it leaves the site`() throws {
+        let sim = try cluster(seed: 1)
+        let neighbor = sim.machines[1]
+        sim.operators?.ask(.transferLeadership(to: neighbor.name))
+        try #require(sim.run(atMost: seconds(5)) { sim.leader === neighbor })
+        // It would transfer after 10 s, while it waits for the lease.
+        sim.run(for: seconds(8))
+        sim.machines[0].crash()
+        #expect(sim.run(atMost: seconds(5)) { sim.leader !== neighbor || sim.checks.newestState.lastToken > FencingToken(1) })
+        #expect(sim.leader === neighbor && sim.checks.violation == nil)
+    }
+
     @Test func `SE14 strict blocks without the other site, as it was foretold`() throws {
         let sim = try cluster(seed: 1) { $0.settings.policy.synchronousMode = .strict }
         #expect(try loss(of: "west", sim).blocksCommits && !loss(of: "north", sim).blocksCommits)

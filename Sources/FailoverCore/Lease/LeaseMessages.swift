@@ -9,6 +9,8 @@ package struct LeaseRequest: Sendable, Codable, Hashable {
     package var guardIncarnation: GuardIncarnation
     package var daemon: DaemonIncarnation
     package var sequence: UInt64
+    /// RA17: whether the holder's last successful renewal needed another member. Versions before 1.2.0 do not send this.
+    package var wasRenewedByRelay: Bool?
 
     package init(
         clusterID: ClusterID, epoch: UInt32, memberID: MemberID, token: FencingToken, guardIncarnation: GuardIncarnation,

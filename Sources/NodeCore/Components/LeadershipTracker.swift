@@ -4,6 +4,9 @@ import RaftCore
 
 /// Who leads, as last seen by this node, and when it last heard from a leader or tried to transfer leadership.
 struct LeadershipTracker: Sendable {
+    /// Limit: a member that has not answered for so many Raft ticks may have failed.
+    private static let silentTicks: Int = 50
+
     enum LeaderChange {
         case unchanged
         /// The leader was lost, is the first one seen, or came back.
@@ -52,10 +55,13 @@ struct LeadershipTracker: Sendable {
     func successorAwayFromPrimary(state: ClusterState, raft: RaftNode, reports: [NodeName: TimedReport], now: ClockStamp) -> ServerID? {
         guard state.operation == nil, state.hold == nil, hasLed(for: .seconds(10), now: now), mayTransfer(cooldown: .seconds(60), now: now)
         else { return nil }
+        // The primary may have failed, and a transfer restarts the wait for its lease (LE8).
+        let primary = state.primary.map { ServerID(rawValue: $0.memberID.rawValue) }
+        if let primary, primary != raft.id, raft.progress[primary]?.ticksSinceContact ?? 0 >= Self.silentTicks { return nil }
         let placement: LeaderPlacement = LeaderPlacement(state: state, voters: Array(raft.membership.voters))
         return placement.successors(of: MemberID(rawValue: raft.id.rawValue)).first { server in
             guard let progress = raft.progress[server] else { return false }
-            return !progress.isLearner && progress.ticksSinceContact < 50 && progress.matchIndex == raft.lastIndex
+            return !progress.isLearner && progress.ticksSinceContact < Self.silentTicks && progress.matchIndex == raft.lastIndex
                 && state.node(MemberID(rawValue: server.rawValue)).flatMap { reports[$0.name] }
                     .map { now.since($0.at) < .seconds(1) } ?? false
         }

@@ -18,6 +18,7 @@ struct LeaseRelayTracker: Sendable {
     private static let transferDelay: Duration = .seconds(2)
 
     private var latest: Relay?
+    private var deliversGrants: Bool = false
 
     func isIdle(at now: ClockStamp) -> Bool { latest.map { now.since($0.lastUsedAt) > Self.lifetime } ?? true }
 
@@ -25,11 +26,15 @@ struct LeaseRelayTracker: Sendable {
         latest = Relay(member: member, holder: holder, firstUsedAt: current(to: holder, now: now)?.firstUsedAt ?? now, lastUsedAt: now)
     }
 
+    mutating func recordAccepted(_ request: LeaseRequest) { deliversGrants = request.wasRenewedByRelay ?? true }
+
     func member(reaching holder: MemberID, now: ClockStamp) -> MemberID? { current(to: holder, now: now)?.member }
 
     /// Reports, orders and the log do not reach such a primary either, so a caught-up voter that does is the better leader.
+    ///
+    /// A relayed request alone does not prove that: the primary may receive nothing, and a transfer restarts the wait for its lease (LE8).
     func betterLeader(primary: MemberID, raft: RaftNode, now: ClockStamp) -> ServerID? {
-        guard let relay = current(to: primary, now: now), now.since(relay.firstUsedAt) >= Self.transferDelay,
+        guard deliversGrants, let relay = current(to: primary, now: now), now.since(relay.firstUsedAt) >= Self.transferDelay,
             let silence = raft.progress[ServerID(rawValue: primary.rawValue)]?.ticksSinceContact, silence >= 100
         else { return nil }
         let target = ServerID(rawValue: relay.member.rawValue)

@@ -10,18 +10,21 @@ struct LeaseRenewer: Sendable {
 
     private let member: MemberID
     private var holder: LeaseHolder
+    private var wasRenewedByRelay: Bool = false
 
     init(member: MemberID, daemon: DaemonIncarnation) {
         self.member = member
         holder = LeaseHolder(daemon: daemon)
     }
 
+    private var hasMissedRenewals: Bool { holder.unanswered > 2 }
+
     /// D4: after two unanswered renewals, requests also go through every other member.
     ///
     /// A suspended primary that hears no Raft leader soon gives that up. It may be able to send and not to receive, and its requests
     /// would then keep the lease from expiring (PR7).
     func needsRelay(guardStatus: GuardStatus?, knowsLeader: Bool, now: ClockStamp) -> Bool {
-        guard holder.unanswered > 2 else { return false }
+        guard hasMissedRenewals else { return false }
         return knowsLeader || guardStatus?.suspension.map { now.since($0.since) < Self.blindRelayTimeout } ?? true
     }
 
@@ -40,8 +43,10 @@ struct LeaseRenewer: Sendable {
         let isFirstDue: Bool =
             status.token != primary.token && holder.elapsedSinceRequest(now: now).map { $0 >= Self.firstRequestInterval } ?? true
         guard isFirstDue || holder.isDue(terms: state.leases, now: now, leaderIsNew: false) else { return nil }
-        return holder.request(
+        var request = holder.request(
             cluster: cluster, member: member, token: primary.token, guardIncarnation: status.incarnation, terms: state.leases, now: now)
+        request.wasRenewedByRelay = wasRenewedByRelay
+        return request
     }
 
     private func mayArm(_ status: GuardStatus, _ token: FencingToken) -> Bool {
@@ -50,9 +55,13 @@ struct LeaseRenewer: Sendable {
             || status.state == .empty
     }
 
-    mutating func accept(_ grant: LeaseGrant, state: ClusterState, guardStatus: GuardStatus?, now: ClockStamp, effects: inout [NodeEffect])
-    {
+    mutating func accept(
+        _ grant: LeaseGrant, isFromLeader: Bool, state: ClusterState, guardStatus: GuardStatus?, now: ClockStamp,
+        effects: inout [NodeEffect]
+    ) {
+        let usedRelay = hasMissedRenewals || !isFromLeader
         guard let order = holder.accept(grant, cluster: state.cluster, guardIncarnation: guardStatus?.incarnation, now: now) else { return }
+        wasRenewedByRelay = usedRelay
         logIfLate(state: state, guardStatus: guardStatus, now: now, effects: &effects)
         effects.append(.orderGuard(order))
     }
