@@ -38,6 +38,27 @@ import Testing
         #expect(bench.jobs.filter { $0 == .leaveGap }.count == 5)
     }
 
+    @Test(arguments: [(UInt32(2), 1, UInt64(5000)), (1, 1, 900), (2, 2, 900)])
+    func `a stored position counts only for current data on the last served timeline (AG26)`(timeline: UInt32, life: Int, end: UInt64) {
+        let bench = PolicyBench()
+        bench.silent = [name("a")]
+        _ = bench.decide()
+        bench.wait(3090)
+        bench.step()
+        _ = bench.decide()
+        var pledge = answer("b", at(2, 800), stopped: false, ballot: 2)
+        pledge.knownPositions = [KnownPosition(dataID: dataOf("a", life: life), position: at(timeline, 5000))]
+        bench.policy.receive(pledge, now: stamp(bench.now))
+        bench.pledge("c", at(2, 800))
+        #expect(bench.step().assigned?.certificate?.lastKnownPrimaryLSN == LSN(end))
+    }
+
+    @Test func `the position of a primary outlasts its report of a stopped server (AG26)`() {
+        let serving = TimedReport(report: report("a", .primary, lsn: 900), at: start)
+        #expect(TimedReport(report: report("a", .crashed), at: start, replacing: serving).lastPrimaryPosition == at(2, 900))
+        #expect(TimedReport(report: report("b", .replica, lsn: 900), at: start).lastPrimaryPosition == nil)
+    }
+
     @Test(arguments: [(UInt64(1000), true), (UInt64(2000), false)])
     func `a consumer is reported only if it is ahead of the next reading too (AG26)`(nextEnd: UInt64, isReported: Bool) {
         var primary: ServerFacts = server(inRecovery: false, timeline: 3, lsn: 900)

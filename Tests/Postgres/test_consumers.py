@@ -6,14 +6,15 @@ loses power. In the end both have every acknowledged row, the subscription has i
 
 import itertools
 import re
+import signal
 import subprocess
 import threading
 import time
 
 import pytest
-from Lab import Failure
+from Lab import Failure, expect
 from Lab.clients import Ledger, Writer
-from Lab.loopback import LONG_LEASE, free_ports, query, wait
+from Lab.loopback import LONG_LEASE, free_ports, query, send, wait
 from Lab.marks import loopback, needs_postgres, numbers, short
 from Lab.wire import Session
 
@@ -155,3 +156,24 @@ def test_consumers_get_every_row(lab, version, switchovers, kills):
     finally:
         for log in story.consumers.home.glob("*.log"):
             print(f"-- {log.name}", *log.read_text(errors="replace").splitlines()[-15:], sep="\n")
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(600)
+def test_subscription_far_ahead_of_the_replicas(lab):
+    """The primary reboots within its lease, so its last report before the failover has no WAL position."""
+    story = Story(lab, version=15)
+    story.have_slots()
+    old = story.cluster.primary()
+    for sender in old.column("SELECT pid FROM pg_stat_replication WHERE application_name LIKE 'pgb%'"):
+        send(int(sender), signal.SIGSTOP)
+    old.ask("SET synchronous_commit = local;" + "SELECT pg_logical_emit_message(false, 'test', ''), pg_switch_wal();" * 12
+            + "INSERT INTO changes VALUES (-1)")
+    wait("the subscription is ahead of the replicas", 30, lambda: -1 in story.consumers.subscribed())
+    old.lose_power()
+    old.start()
+    story.writer.wait_for_rows(20, timeout=60)
+    story.writer.stop()
+    expect(-1 not in map(int, story.cluster.primary().column("SELECT number FROM changes")), "the new primary was not behind")
+    wait("the subscription has every acknowledged row", 30, lambda: story.ledger.acknowledged <= set(story.consumers.subscribed()))

@@ -1,4 +1,5 @@
 import ClusterModel
+import FailoverCore
 import NodeCore
 import SimulationKit
 import Testing
@@ -53,5 +54,25 @@ import Testing
             #expect(isWhole, "\(sim.complaint ?? "")\n\(sim.story.last(40).joined(separator: "\n"))")
         }
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
+    }
+
+    /// Ways to lose a primary so that its latest report, if the Raft leader has any, lacks its end of WAL.
+    enum Loss: CaseIterable { case reboot, rebootBeforeReport, withAllDaemons }
+
+    @Test(arguments: Loss.allCases, 1...3)
+    func `the WAL gap passes a primary that was far ahead of its replicas`(loss: Loss, seed: Int) throws {
+        let sim = try cluster(seed)
+        try #require(sim.run(atMost: seconds(120)) { hasReadyCopies(sim) && sim.leaderState?.synchronous.isSettled == true })
+        let old = try #require(sim.primary)
+        let replicas = sim.machines.filter { $0 !== old }
+        for replica in replicas { replica.postgres.streamStalledUntil = sim.now + seconds(3) }
+        old.postgres.writeWAL(bytes: 600 << 20)
+        if loss != .rebootBeforeReport { sim.run(for: milliseconds(2900)) }
+        let end = old.postgres.endOfWAL
+        old.crash()
+        if loss == .withAllDaemons { for replica in replicas { replica.daemon.kill() } } else { old.boot() }
+        try #require(sim.run(atMost: seconds(30)) { sim.primary.map { $0 !== old } == true && sim.leaderState?.operation == nil })
+        #expect(try #require(sim.primary).postgres.endOfWAL > end)
+        #expect(sim.checks.violation == nil)
     }
 }

@@ -71,6 +71,7 @@ import Testing
             (3879, "D37: the checker took a primary that a failed demotion had never stopped for one that started again"),
             (4296, "AG26: as 1025, with three data nodes"),
             (4641, "CH13: the operator did not follow the hint of a standby cluster that had never seen its upstream's position"),
+            (4829, "AG26: the WAL gap ignored the position of a primary that had rebooted and reported a stopped server"),
             (5167, "D20: a standby was promoted while strict mode was turned on, before its reload of the placeholder took effect"),
             (5450, "SE8: a standby that had missed the change to quorum mode was promoted right after it got the placeholder"),
             (6258, "D20: as 1548, with three synchronous replicas"),

@@ -107,12 +107,15 @@ extension NodeAgent {
     /// Consumers of failover slots wait for the candidates that stream from the primary. They need a gap only if this node may not have
     /// been one of those.
     private func plannedGap(after failover: OperationRecord, server: ServerFacts, _ c: AgentContext) -> WALGap? {
-        let certificates = c.state.certificates.filter { $0.operationID == failover.id }
+        // Abandoned promotions count too: the nodes that answered then may be silent now.
+        let served = c.state.lastServedTimeline
+        let certificates = c.state.certificates.filter { $0.newToken > served?.token ?? failover.fromToken }
         let reported = ([failover.lsn] + certificates.map(\.lastKnownPrimaryLSN)).compactMap { $0 }.max()
         let fork = server.history.last?.switchPoint ?? server.flushLSN ?? .zero
         let wasAwaited = !c.copiesFailoverSlots && c.record?.tags.nosync != true && reported ?? fork <= fork
         if wasAwaited, server.slots.carried.allSatisfy({ $0.isFailover == true }) { return nil }
-        return WALGap(fork: fork, reported: reported, timeLimit: c.promoteTimeout / 2, now: c.now)
+        let pledged = certificates.flatMap(\.answers).map(\.position).filter { $0.timeline == served?.timeline }.map(\.lsn)
+        return WALGap(fork: fork, reported: pledged.reduce(reported ?? fork, max), timeLimit: c.promoteTimeout / 2, now: c.now)
     }
 
     /// The target of the switchover gets its slots before the checkpoint that makes the stop short.

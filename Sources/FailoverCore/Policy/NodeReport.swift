@@ -126,9 +126,16 @@ package struct PromotionReport: Sendable, Codable, Hashable {
 package struct TimedReport: Sendable, Hashable {
     package var report: NodeReport
     package var at: ClockStamp
-    package init(report: NodeReport, at: ClockStamp) {
+    /// AG26: the end of WAL that the node last reported as a primary, in this report or an earlier one.
+    package let lastPrimaryPosition: WALPosition?
+    package init(report: NodeReport, at: ClockStamp, replacing previous: TimedReport? = nil) {
         self.report = report
         self.at = at
+        if let server = report.facts?.server, !server.isInRecovery, let end = server.flushLSN {
+            lastPrimaryPosition = WALPosition(timeline: server.timeline, lsn: end)
+        } else {
+            lastPrimaryPosition = previous?.lastPrimaryPosition
+        }
     }
 }
 

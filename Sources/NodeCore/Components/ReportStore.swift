@@ -35,7 +35,7 @@ struct ReportStore: Sendable {
 
     mutating func record(_ report: NodeReport, now: ClockStamp) -> Change {
         let previous: NodeReport? = byNode[report.node]?.report
-        byNode[report.node] = TimedReport(report: report, at: now)
+        store(report, at: now)
         guard previous.map({ !report.saysTheSame(as: $0) }) ?? true else { return .unchanged }
         return previous.map(ReportKey.init) != ReportKey(report) ? .urgent : .minor
     }
@@ -47,7 +47,7 @@ struct ReportStore: Sendable {
         let last: UInt64 = previous?.number ?? UInt64(max(0, startedAt.raw))
         own.number = previous.map { report.saysTheSame(as: $0) } ?? false ? last : last + 1
         own.heard = leaderReport.flatMap { $0.term == term.rawValue ? $0.sequence : nil }
-        byNode[localNode] = TimedReport(report: own, at: now)
+        store(own, at: now)
         return own
     }
 
@@ -60,6 +60,10 @@ struct ReportStore: Sendable {
 
     mutating func markStopping(_ node: NodeName) { byNode[node]?.report.isStopping = true }
 
+    private mutating func store(_ report: NodeReport, at: ClockStamp) {
+        byNode[report.node] = TimedReport(report: report, at: at, replacing: byNode[report.node])
+    }
+
     // MARK: Leader reports
 
     /// - Returns: Whether the report contains anything new.
@@ -71,7 +75,7 @@ struct ReportStore: Sendable {
         for item in report.items where item.report.node != localNode {
             let at: ClockStamp = now.advanced(by: .milliseconds(-item.ageMilliseconds))
             if byNode[item.report.node].map({ !item.report.saysTheSame(as: $0.report) }) ?? true { hasChanged = true }
-            byNode[item.report.node] = TimedReport(report: item.report, at: at)
+            store(item.report, at: at)
         }
         return hasChanged
     }

@@ -30,7 +30,7 @@ package final class SimPostgres {
     package var stalledUntil: Int64 = 0
     private var stalledSince: Int64 = 0
     /// No WAL is sent to this replica until then.
-    var streamStalledUntil: Int64 = 0
+    package var streamStalledUntil: Int64 = 0
 
     init(_ machine: SimMachine) { self.machine = machine }
 
@@ -157,6 +157,7 @@ package final class SimPostgres {
     package var isStreaming: Bool { server?.isStreaming == true }
     /// Whose WAL arrives here.
     package var upstreamName: String? { server?.upstream?.upstream.machine.name.rawValue }
+    package var endOfWAL: LSN { LSN(files.flushedEnd) }
     package var isRogue: Bool { server?.isRogue == true }
 
     /// Whether every record here is the record of `other` at its place.
@@ -339,7 +340,7 @@ package final class SimPostgres {
     }
 
     /// WAL without rows, flushed and sent.
-    func writeWAL(bytes: UInt64) {
+    package func writeWAL(bytes: UInt64) {
         guard let server, server.acceptsWrites else { return }
         append(row: nil, bytes: bytes)
         files.flushed = files.records.count
