@@ -38,6 +38,40 @@ import Testing
         #expect(bench.jobs.filter { $0 == .leaveGap }.count == 5)
     }
 
+    /// How many steps of 32 MB node b writes when it is promoted under token 2, after timeline 2 has served under token 1.
+    private func gapSteps(isFailoverSlot: Bool = false, change: (inout ClusterState) -> Void) -> Int {
+        let bench = AgentBench("b")
+        bench.assignedToB()
+        change(&bench.context.state)
+        var promoted = server(inRecovery: false, timeline: 3, lsn: 900)
+        promoted.history = [TimelineSwitch(timeline: TimelineID(2), switchPoint: LSN(900))]
+        promoted.slots = [SlotFacts(name: "cdc", isPhysical: false, isActive: false)]
+        promoted.slots[0].isFailover = isFailoverSlot
+        bench.context.facts = facts("b", promoted)
+        bench.context.guardStatus = status("b", .primary, token: 2)
+        for _ in 0..<16 { bench.turn() }
+        return bench.jobs.filter { $0 == .leaveGap }.count
+    }
+
+    @Test(arguments: [(UInt64(2), UInt32(2), 6), (2, 1, 4), (1, 1, 6), (0, 1, 4)])
+    func `pledges count from the last promotion that served onward (AG26)`(token: UInt64, timeline: UInt32, steps: Int) {
+        let certificate = LossCertificate(
+            operationID: "earlier", oldToken: .never, newToken: FencingToken(token), mode: .quorum, rules: [],
+            answers: [.init(node: name("c"), position: at(timeline, 64 << 20))], silent: [], lastKnownPrimaryLSN: nil,
+            chosen: at(timeline, 900), provenZero: true, bytesMax: 0)
+        #expect(gapSteps { $0.certificates = [certificate] } == steps)
+        #expect(gapSteps(isFailoverSlot: true) { $0.certificates = [certificate] } == 0)
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func `a restored cluster leaves a gap, and a new cluster does not (AG26, D68)`(isRestored: Bool, isFailoverSlot: Bool) {
+        let steps = gapSteps(isFailoverSlot: isFailoverSlot) { state in
+            state.operation?.kind = .bootstrap
+            state.barrier = isRestored ? BarrierRecord(nodes: [:], waitMilliseconds: 0, claimed: name("a")) : nil
+        }
+        #expect(steps == (isRestored ? 4 : 0))
+    }
+
     @Test(arguments: [(UInt32(2), 1, UInt64(5000)), (1, 1, 900), (2, 2, 900)])
     func `a stored position counts only for current data on the last served timeline (AG26)`(timeline: UInt32, life: Int, end: UInt64) {
         let bench = PolicyBench()
@@ -55,7 +89,7 @@ import Testing
 
     @Test func `the position of a primary outlasts its report of a stopped server (AG26)`() {
         let serving = TimedReport(report: report("a", .primary, lsn: 900), at: start)
-        #expect(TimedReport(report: report("a", .crashed), at: start, replacing: serving).lastPrimaryPosition == at(2, 900))
+        #expect(TimedReport(report: report("a", .crashed, lsn: 950), at: start, replacing: serving).lastPrimaryPosition == at(2, 900))
         #expect(TimedReport(report: report("b", .replica, lsn: 900), at: start).lastPrimaryPosition == nil)
     }
 

@@ -158,21 +158,36 @@ def test_consumers_get_every_row(lab, version, switchovers, kills):
             print(f"-- {log.name}", *log.read_text(errors="replace").splitlines()[-15:], sep="\n")
 
 
+def reboot(_cluster, primary):
+    """Within its lease, so that its last report before the failover has no WAL position."""
+    primary.lose_power()
+    primary.start()
+
+
+def recover_quorum(cluster, primary):
+    survivor, other = (node for node in cluster.nodes if node is not primary)
+    for node in (other, primary, survivor):
+        node.lose_power()
+    survivor.pgbastion("raft", "recover", "--apply", "--confirm", cluster.name)
+    survivor.start()
+    survivor.pgbastion("wait", "leader")
+    survivor.pgbastion("resume", "--accept-primary", survivor.name, "--yes")
+
+
 @loopback
 @pytest.mark.slots
 @pytest.mark.timeout(600)
-def test_subscription_far_ahead_of_the_replicas(lab):
-    """The primary reboots within its lease, so its last report before the failover has no WAL position."""
+@pytest.mark.parametrize("replace_primary, segments_ahead", [(reboot, 12), (recover_quorum, 2)])
+def test_subscription_ahead_of_the_replicas(lab, replace_primary, segments_ahead):
     story = Story(lab, version=15)
     story.have_slots()
     old = story.cluster.primary()
     for sender in old.column("SELECT pid FROM pg_stat_replication WHERE application_name LIKE 'pgb%'"):
         send(int(sender), signal.SIGSTOP)
-    old.ask("SET synchronous_commit = local;" + "SELECT pg_logical_emit_message(false, 'test', ''), pg_switch_wal();" * 12
-            + "INSERT INTO changes VALUES (-1)")
+    switches = "SELECT pg_logical_emit_message(false, 'test', ''), pg_switch_wal();" * segments_ahead
+    old.ask(f"SET synchronous_commit = local; {switches} INSERT INTO changes VALUES (-1)")
     wait("the subscription is ahead of the replicas", 30, lambda: -1 in story.consumers.subscribed())
-    old.lose_power()
-    old.start()
+    replace_primary(story.cluster, old)
     story.writer.wait_for_rows(20, timeout=60)
     story.writer.stop()
     expect(-1 not in map(int, story.cluster.primary().column("SELECT number FROM changes")), "the new primary was not behind")

@@ -89,8 +89,10 @@ extension NodeAgent {
     /// Before the first commit under this token: the old primary was not shut down, so a consumer may be ahead of this node.
     /// nil: the promotion may be reported.
     mutating func leaveGap(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> [AgentStep]? {
-        guard let operation = c.state.operation, operation.kind == .failover, c.guardStatus?.state == .primary, c.holdsLease,
-            !server.slots.carried.isEmpty
+        // D68: a primary that was adopted on its own timeline is behind no consumer.
+        let isPromotedAfterRestore = c.state.barrier != nil && primary.timeline != c.state.lastServedTimeline?.timeline
+        guard let operation = c.state.operation, operation.kind == .failover || isPromotedAfterRestore, c.guardStatus?.state == .primary,
+            c.holdsLease, !server.slots.carried.isEmpty
         else { return nil }
         if memory.slots.gapFor != primary.token {
             memory.slots.gapFor = primary.token
@@ -106,16 +108,15 @@ extension NodeAgent {
 
     /// Consumers of failover slots wait for the candidates that stream from the primary. They need a gap only if this node may not have
     /// been one of those.
-    private func plannedGap(after failover: OperationRecord, server: ServerFacts, _ c: AgentContext) -> WALGap? {
-        // Abandoned promotions count too: the nodes that answered then may be silent now.
-        let served = c.state.lastServedTimeline
-        let certificates = c.state.certificates.filter { $0.newToken > served?.token ?? failover.fromToken }
-        let reported = ([failover.lsn] + certificates.map(\.lastKnownPrimaryLSN)).compactMap { $0 }.max()
+    private func plannedGap(after operation: OperationRecord, server: ServerFacts, _ c: AgentContext) -> WALGap? {
+        let certificates = c.state.certificates.filter { $0.operationID == operation.id }
         let fork = server.history.last?.switchPoint ?? server.flushLSN ?? .zero
-        let wasAwaited = !c.copiesFailoverSlots && c.record?.tags.nosync != true && reported ?? fork <= fork
+        // Not pledges: under load the old primary's end of WAL is beyond even a replica that consumers waited for.
+        let reported = ([operation.lsn] + certificates.map(\.lastKnownPrimaryLSN)).compactMap { $0 }.reduce(fork, max)
+        let wasAwaited = operation.kind == .failover && !c.copiesFailoverSlots && c.record?.tags.nosync != true && reported == fork
         if wasAwaited, server.slots.carried.allSatisfy({ $0.isFailover == true }) { return nil }
-        let pledged = certificates.flatMap(\.answers).map(\.position).filter { $0.timeline == served?.timeline }.map(\.lsn)
-        return WALGap(fork: fork, reported: pledged.reduce(reported ?? fork, max), timeLimit: c.promoteTimeout / 2, now: c.now)
+        let end = max(reported, FormerPrimaryPosition.highestCertified(in: c.state) ?? fork)
+        return WALGap(fork: fork, reported: end, timeLimit: c.promoteTimeout / 2, now: c.now)
     }
 
     /// The target of the switchover gets its slots before the checkpoint that makes the stop short.

@@ -163,7 +163,7 @@ extension FailoverPolicy {
             rules: c.state.synchronous.rules,
             answers: memory.pledges.values.sorted { $0.node < $1.node }.map { .init(node: $0.node, position: $0.position) },
             silent: c.state.dataNodes.map(\.name).filter { memory.pledges[$0] == nil },
-            lastKnownPrimaryLSN: ReportedPrimaryPosition.highest(state: c.state, reports: c.reports, pledges: memory.pledges),
+            lastKnownPrimaryLSN: FormerPrimaryPosition.highestReported(state: c.state, reports: c.reports, pledges: memory.pledges),
             chosen: candidate.pledge.position, provenZero: candidate.isLossless,
             bytesMax: candidate.isLossless ? 0 : candidate.lossBytes)
         let assignment = Assignment(
