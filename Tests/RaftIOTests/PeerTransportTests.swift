@@ -6,15 +6,14 @@ import Waiting
 
 @Suite(.serialized) struct PeerTransportTests {
     @Test func `ten thousand messages arrive in order in each lane`() async throws {
-        // A busy machine may lose a packet on the loopback interface too.
-        let (a, b) = (try TestNode(1, adjust: { $0.copiesOnLoss = false }), try TestNode(2, adjust: { $0.copiesOnLoss = false }))
+        let (a, b) = (try TestNode(1), try TestNode(2))
         a.transport.setPeers([b.address])
         b.transport.setPeers([a.address])
         #expect(await Eventually.holds { a.transport.isConnected(b.member) && b.transport.isConnected(a.member) })
         for index in 0..<10_000 as Range<UInt32> {
             for (from, to) in [(a, b), (b, a)] {
                 // Within the limit of the queue: wait for the reader now and then.
-                if index % 200 == 0 { #expect(await Eventually.holds { to.received.count >= Int(index) * 2 }) }
+                if index % 200 == 0 { try #require(await Eventually.holds { to.received.count >= Int(index) * 2 }) }
                 from.transport.send(to: to.member, lane: .urgent, [0] + number(index))
                 from.transport.send(to: to.member, lane: .bulk, [1] + number(index))
             }

@@ -8,8 +8,7 @@ import Waiting
 /// The timeouts that would end each drop in another way are set beyond the tests' deadlines.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "only root may filter a TCP socket")) struct SilentDropTests {
     @Test func `RA26: a stalled connection is replaced once the peer can be reached`() async throws {
-        let a = try TestNode(1, adjust: { $0.silenceTimeout = .seconds(60) })
-        let b = try TestNode(2, adjust: { $0.silenceTimeout = .seconds(60) })
+        let (a, b) = (try nodeWithCopies(number: 1), try nodeWithCopies(number: 2))
         try await connect(a, to: b)
         let drop = try SilentDrop(port: b.port)
         a.transport.send(to: b.member, lane: .urgent, [1])
@@ -43,6 +42,30 @@ import Waiting
         #expect(await Eventually.holds { a.transport.isConnected(b.member) })
         await a.transport.stop()
         await b.transport.stop()
+    }
+
+    @Test func `a copy of an urgent message takes the peer's connection while packets are lost`() async throws {
+        let (a, b) = (try nodeWithCopies(number: 1), try nodeWithCopies(number: 2))
+        try await connect(a, to: b)
+        b.transport.setPeers([a.address])
+        _ = try SilentDrop(port: b.port)
+        let hasArrived = await Eventually.holds {
+            a.transport.send(to: b.member, lane: .bulk, [1])
+            a.transport.send(to: b.member, lane: .urgent, [2])
+            return b.received.count > 0
+        }
+        #expect(hasArrived && Set(b.received.values) == [[2]])
+        await a.transport.stop()
+        await b.transport.stop()
+    }
+
+    private func nodeWithCopies(number: UInt128) throws -> TestNode {
+        try TestNode(
+            number,
+            adjust: {
+                $0.silenceTimeout = .seconds(60)
+                $0.copiesOnLoss = true
+            })
     }
 
     private func connect(_ a: TestNode, to b: TestNode) async throws {

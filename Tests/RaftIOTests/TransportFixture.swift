@@ -29,6 +29,8 @@ final class TestNode: Sendable {
         var settings = TransportSettings(bindHosts: hosts, port: port, tls: tls)
         settings.seed = UInt64(number)
         settings.keys = keys
+        // A busy machine retransmits on the loopback interface too. Copies would then upset a count, or hide a lost message.
+        settings.copiesOnLoss = false
         adjust(&settings)
         let door = Mutex(plain)
         letIn = { rule in door.withLock { $0 = rule } }

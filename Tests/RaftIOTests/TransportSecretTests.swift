@@ -129,7 +129,7 @@ import Waiting
             for _ in 0..<50 {
                 a.transport.send(to: b.member, lane: .urgent, number(sent))
                 sent += 1
-                #expect(await Eventually.holds { b.received.count == Int(sent) })
+                try #require(await Eventually.holds { b.received.count == Int(sent) }, "\(sent) sent, \(b.received.count) received")
                 #expect(a.transport.isConnected(b.member) && b.transport.isConnected(a.member))
             }
         }
