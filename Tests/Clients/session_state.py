@@ -81,6 +81,13 @@ CASES = [
     Case("app.tenant by a bound parameter", MOVES, [bind_tenant], "SHOW app.tenant", "7"),
     Case("app.tenant in a PL/pgSQL function", MOVES, ["SELECT choose_tenant('7')"], "SHOW app.tenant", "7"),
     Case("a computed name", ENDS, ["SELECT set_config('app.' || 'tenant', '7', false)"]),
+    Case("a non-ASCII name in UTF8", MOVES, ["SET app.übung = '7'"], "SELECT current_setting('app.übung', true)", "7"),
+    Case("a non-ASCII value in LATIN1", MOVES, ["SET client_encoding = LATIN1", "SET app.tenant = 'ü'"], "SHOW app.tenant", "ü"),
+    Case("a non-ASCII name in LATIN1 that is valid UTF-8 too", ENDS, ["SET client_encoding = LATIN1", "SET app.übung = '7'"],
+         "SELECT current_setting('app.übung', true)", "7"),
+    # The bytes C3 95 5C are two characters in SJIS, so the quote after them ends the string.
+    Case("a character in SJIS that ends like a backslash", ENDS, [r"SELECT set_config('a.b', E'Õ\', true), set_config('c.d', '7', false)"],
+         r"SELECT left(E'Õ\', 0) || current_setting('c.d', true)", "7", parameters={"client_encoding": "SJIS"}),
 ]
 
 
@@ -199,7 +206,7 @@ def check_sessions(sessions, primary):
                 problems.append(f"{case.name}: expected that the session {case.fate}, got {error}")
             continue
         if case.fate == ENDS:
-            problems.append(f"{case.name}: the session continues without an error")
+            problems.append(f"{case.name}: the session continues without an error, and gets {value!r}")
         elif (port, value) != (str(primary.port), case.expected):
             problems.append(f"{case.name}: expected {case.expected!r} on port {primary.port}, got {value!r} on port {port}")
         else:

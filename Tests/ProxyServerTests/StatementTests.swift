@@ -103,6 +103,36 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("UTF8", "SET app.Übung = 1", false), ("UNICODE", "SET app.Übung = 1", false), ("LATIN1", "SET app.Übung = 1", true),
+        ("LATIN1", "SET app.name = 'Übung'", false), ("GBK", "DO $$ BEGIN SET app.Übung = 1; END $$", true),
+        ("SJIS", #"SELECT E'Õ\', 1"#, true), ("BIG5", #"DO $$ BEGIN PERFORM E'Õ\n'; END $$"#, true),
+        ("SJIS", #"SELECT 'Õ\', 'Õ', E'\n'"#, false), ("LATIN1", #"SELECT E'Õ\n'"#, false), ("UTF8", #"SELECT E'Õ\n'"#, false),
+    ])
+    func `PX15 SQL whose findings depend on the client encoding ends the session`(encoding: String, sql: String, ends: Bool) {
+        let (plain, pipelined, moved) = (watcher(encoding: encoding), watcher(encoding: "UTF8"), watcher(encoding: encoding))
+        moved.noteMove(compared: [], hasUnnamedStatement: false)
+        for watcher in [plain, pipelined, moved] { watcher.see(Wire.query(sql)) }
+        plain.see(encoding: "UTF8")
+        pipelined.see(encoding: encoding)
+        for watcher in [plain, pipelined] { #expect(watcher.findings.obstacle == (ends ? .encoding : nil)) }
+        #expect((moved.doubt != nil) == ends)
+    }
+
+    @Test(arguments: [("SELECT 'Übung'", true), ("SELECT 'exercise'", false)])
+    func `PX15 an unnamed statement is parsed again in another encoding only if it is ASCII`(sql: String, isLost: Bool) {
+        let watcher = watcher(encoding: "UTF8")
+        watcher.see(parse("", sql))
+        watcher.see(encoding: "LATIN1")
+        #expect((watcher.unnamed == .unknown) == isLost)
+    }
+
+    private func watcher(encoding: String) -> StatementWatcher {
+        let watcher = StatementWatcher(reported: ReportedParameters())
+        watcher.see(encoding: encoding)
+        return watcher
+    }
+
     private func parse(_ name: String, _ sql: String) -> [UInt8] { Wire.message("P", Array("\(name)\0\(sql)\0\0\0".utf8)) }
 
     private func bind(_ name: String, _ value: String) -> [UInt8] {
@@ -111,6 +141,8 @@ import Testing
 }
 
 extension StatementWatcher {
+    fileprivate func see(encoding: String) { noteParameterStatus(Array("client_encoding\0\(encoding)\0".utf8)) }
+
     fileprivate func see(_ bytes: [UInt8]) {
         var state = RelayState()
         bytes.withUnsafeBytes { state.noteClientBytes($0, statements: self) }

@@ -13,6 +13,12 @@ struct ReportedParameters: Equatable {
     /// `standard_conforming_strings` is off.
     private(set) var escapesEverywhere: Bool = false
 
+    /// PostgreSQL reports canonical names, except that it keeps the alias `UNICODE`.
+    var clientEncoding: String {
+        let name = String(decoding: values["client_encoding"] ?? [], as: UTF8.self)
+        return name == "UNICODE" ? "UTF8" : name
+    }
+
     private var values: [String: [UInt8]] { Self.values(in: bodies) }
 
     private static func values(in bodies: [UInt8]) -> [String: [UInt8]] {

@@ -12,6 +12,7 @@ struct SQLFindings: Equatable {
         case origin = "set up a replication origin"
         case dynamicSQL = "run dynamic SQL while settings are read by computed names"
         case tooLong = "run code that is too long to examine"
+        case encoding = "sent SQL that the proxy may misread in its client encoding"
     }
 
     /// A setting's name that arrives as a parameter of the extended protocol.
@@ -29,6 +30,8 @@ struct SQLFindings: Equatable {
         ["array_nulls", "backslash_quote", "lc_monetary", "timezone_abbreviations", "transform_null_equals", "xmloption"].map {
             Array($0.utf8)
         })
+    /// Encodings in which the second byte of a character can be that of a backslash.
+    private static let backslashEncodings: Set<String> = ["BIG5", "GB18030", "GBK", "JOHAB", "SHIFT_JIS_2004", "SJIS"]
 
     /// Custom settings, such as `app.tenant`.
     private(set) var changed: Set<SettingName> = []
@@ -45,6 +48,8 @@ struct SQLFindings: Equatable {
     var hasClockLiteral: Bool = false
     var prepares: Bool = false
     var statementCount: Int = 0
+    var hasEscapeAfterNonASCII: Bool = false
+    private var hasNonASCIIName: Bool = false
 
     /// FNV-1a.
     static func hash(_ name: some Sequence<UInt8>) -> UInt64 {
@@ -64,6 +69,12 @@ struct SQLFindings: Equatable {
             return noteComputedName(isRead: isRead)
         }
         if isRead { read.insert(name) } else { changed.insert(name) }
+        if name.contains(where: { $0 >= 128 }) { hasNonASCIIName = true }
+    }
+
+    /// The scanner assumes UTF-8, and the same bytes can be valid in another encoding.
+    func mayBeMisread(clientEncoding: @autoclosure () -> String) -> Bool {
+        (hasNonASCIIName && clientEncoding() != "UTF8") || (hasEscapeAfterNonASCII && Self.backslashEncodings.contains(clientEncoding()))
     }
 
     mutating func noteComputedName(isRead: Bool) { if isRead { readsComputedName = true } else { obstacle = .computedSetting } }
@@ -80,6 +91,7 @@ struct SQLFindings: Equatable {
         readsComputedName = readsComputedName || other.readsComputedName
         runsDynamicSQL = runsDynamicSQL || other.runsDynamicSQL
         hasClockLiteral = hasClockLiteral || other.hasClockLiteral
+        hasEscapeAfterNonASCII = hasEscapeAfterNonASCII || other.hasEscapeAfterNonASCII
         obstacle = obstacle ?? other.obstacle
     }
 }

@@ -23,6 +23,8 @@ struct SQLLexer {
 
     private(set) var tokens: [Token] = []
     private(set) var text: [UInt8] = []
+    /// In an encoding such as SJIS, that backslash may be the second byte of a character.
+    private(set) var hasEscapeAfterNonASCII: Bool = false
 
     /// `standard_conforming_strings` is off.
     private let escapesEverywhere: Bool
@@ -86,12 +88,16 @@ struct SQLLexer {
             guard Self.isDigit(byte) else { return emit(.parameter) }
             keep(byte)
         case .quoted where byte == quote: state = .afterQuote
-        case .quoted where hasEscapes && byte == UInt8(ascii: "\\"): (state, isInexact) = (.afterBackslash, true)
-        case .quoted: keep(quote == UInt8(ascii: "\"") ? Self.lowercased(byte) : byte)
+        case .quoted where hasEscapes && byte == UInt8(ascii: "\\"):
+            (state, isInexact) = (.afterBackslash, true)
+            if previous >= 128 { hasEscapeAfterNonASCII = true }
+        case .quoted:
+            keep(quote == UInt8(ascii: "\"") ? Self.lowercased(byte) : byte)
+            previous = byte
         case .afterQuote where byte != quote: return emit(quote == UInt8(ascii: "\"") ? .quotedName : .string)
         case .afterQuote, .afterBackslash:
             keep(byte)
-            state = .quoted
+            (state, previous) = (.quoted, byte)
         case .dollarTag: return takeTag(byte)
         case .dollarString: takeDollarString(byte)
         case .afterMinus where byte == UInt8(ascii: "-"): state = .lineComment
@@ -123,7 +129,7 @@ struct SQLLexer {
     }
 
     private mutating func beginQuote(_ byte: UInt8, hasEscapes: Bool) {
-        (state, quote, self.hasEscapes) = (.quoted, byte, hasEscapes)
+        (state, quote, self.hasEscapes, previous) = (.quoted, byte, hasEscapes, 0)
         if isCode || isInDoStatement { limit = Self.codeLimit }
     }
 

@@ -57,6 +57,7 @@ struct SQLScanner {
     mutating func finish() -> SQLFindings {
         lexer.finish()
         examine(upTo: lexer.tokens.count)
+        if lexer.hasEscapeAfterNonASCII { findings.hasEscapeAfterNonASCII = true }
         return findings
     }
 

@@ -85,7 +85,15 @@ final class StatementWatcher {
     }
 
     func noteParameterStatus(_ body: [UInt8]) {
-        if let name = reported.note(body), Self.literalParameters.contains(name) { noteChangeOfLiterals() }
+        guard let name = reported.note(body) else { return }
+        if Self.literalParameters.contains(name) { noteChangeOfLiterals() }
+        if name == "client_encoding" { noteChangeOfEncoding() }
+    }
+
+    private func noteChangeOfEncoding() {
+        if case .known(let body) = unnamed, body.contains(where: { $0 >= 128 }) { unnamed = .unknown }
+        // In a pipeline, the report comes after statements that already used the new encoding.
+        if findings.mayBeMisread(clientEncoding: reported.clientEncoding) { findings.obstacle = .encoding }
     }
 
     private func noteChangeOfLiterals() {
@@ -191,8 +199,12 @@ final class StatementWatcher {
         for name in found.changed where !findings.changed.contains(name) { onNewName(name) }
         for name in found.read where !findings.read.contains(name) { onNewName(name) }
         findings.add(found)
+        let mayBeMisread = found.mayBeMisread(clientEncoding: reported.clientEncoding)
+        if mayBeMisread { findings.obstacle = .encoding }
         guard let compared else { return }
-        if found.readsComputedName {
+        if mayBeMisread {
+            doubt = "it has \(SQLFindings.Obstacle.encoding.rawValue), after its move to the new primary"
+        } else if found.readsComputedName {
             doubt = "it reads a setting whose name is computed, which may not have moved to the new primary"
         } else if let name = found.read.first(where: { !compared.contains($0) && !findings.changed.contains($0) }) {
             doubt =
