@@ -107,6 +107,7 @@ import Testing
         ("UTF8", "SET app.Übung = 1", false), ("UNICODE", "SET app.Übung = 1", false), ("LATIN1", "SET app.Übung = 1", true),
         ("LATIN1", "SET app.name = 'Übung'", false), ("GBK", "DO $$ BEGIN SET app.Übung = 1; END $$", true),
         ("SJIS", #"SELECT E'Õ\', 1"#, true), ("BIG5", #"DO $$ BEGIN PERFORM E'Õ\n'; END $$"#, true),
+        ("GB18030", #"SELECT E'Õ\n'"#, true), ("JOHAB", #"SELECT E'Õ\n'"#, true), ("SHIFT_JIS_2004", #"SELECT E'Õ\n'"#, true),
         ("SJIS", #"SELECT 'Õ\', 'Õ', E'\n'"#, false), ("LATIN1", #"SELECT E'Õ\n'"#, false), ("UTF8", #"SELECT E'Õ\n'"#, false),
     ])
     func `PX15 SQL whose findings depend on the client encoding ends the session`(encoding: String, sql: String, ends: Bool) {
