@@ -70,6 +70,23 @@ import Testing
         #expect(!run(bench, seconds: 120, finding: [SlotCopy("cdc", .copyable)]), "it did not help, so nobody is bothered again")
     }
 
+    @Test(arguments: ["the Raft leader changes", "the primary's health check fails"], [true, false])
+    func `a restart copies its slots even if the primary's are not reported meanwhile (AG26)`(cause: String, isSwitchover: Bool) {
+        let bench = AgentBench("b")
+        tell(bench, slots: [slot("cdc")], others: [("c", [])])
+        if isSwitchover {
+            bench.context.state.operation = operation("sw", .switchover, from: "a", to: "b", fromToken: 1, ballot: 2, automatic: false)
+            bench.context.state.operation?.phase = .checkpoint
+        }
+        #expect(run(bench, seconds: 40, finding: [SlotCopy("cdc", .copyable)]))
+        bench.context.leaderReport?.items[0].report.facts?.server = nil
+        if cause == "the Raft leader changes" { bench.context.leaderReport = nil }
+        bench.stopped(at(2, 900), wasStandby: true)
+        for _ in 0..<6 { bench.turn() }
+        #expect(bench.jobs.compactMap { if case .copySlots(_, let names) = $0 { names } else { nil } } == [["cdc"]])
+        #expect(bench.starts.contains(.startStandby))
+    }
+
     @Test(arguments: ["paused", "other away", "other first"])
     func `readers and commits come first (AG26)`(_ reason: String) {
         let bench = AgentBench("c")

@@ -20,6 +20,7 @@ extension NodeAgent {
         let missing = (memory.slots.copies ?? []).filter { $0.state == .copyable }.map(\.name)
         guard !missing.isEmpty, memory.backgroundJob == nil, mayRestartForSlots(missing, primary, c) else { return false }
         memory.slots.restartedAt = c.now
+        memory.slots.restartedFor = isSwitchoverTarget(c) ? missing : isOld(missing, c)
         return true
     }
 
@@ -48,12 +49,17 @@ extension NodeAgent {
             primary.phase == .serving, primary.node != c.me, let source = c.state.endpoint(of: primary.node)
         else { return nil }
         memory.slots.isCopied = true
-        let slots = c.report(of: primary.node)?.facts?.server?.slots.carried ?? []
+        let names = slotsToCopy(from: primary, context: c)
+        return names.isEmpty ? nil : .act(.copySlots(from: source, names.sorted()))
+    }
+
+    private func slotsToCopy(from primary: PrimaryRecord, context c: AgentContext) -> [String] {
+        // There are no reports while the Raft leader changes, and the next restart would be 10 minutes later.
+        guard let slots = c.report(of: primary.node)?.facts?.server?.slots.carried else { return memory.slots.restartedFor }
         let plain = slots.filter { $0.isFailover != true }.map(\.name)
         // A failover slot is meant to last, whatever its age.
         let failover = slots.filter { $0.isFailover == true && c.copiesFailoverSlots }.map(\.name)
-        let names = (isSwitchoverTarget(c) ? plain : isOld(plain, c)) + failover
-        return names.isEmpty ? nil : .act(.copySlots(from: source, names.sorted()))
+        return (isSwitchoverTarget(c) ? plain : isOld(plain, c)) + failover
     }
 
     /// A switchover to this node waits until it has every slot.

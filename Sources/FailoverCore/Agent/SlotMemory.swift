@@ -21,6 +21,8 @@ struct SlotMemory: Sendable {
     private var asksUnder = FencingToken.never
     /// When the server was last stopped to get copies under the present primary, which has `token`.
     var restartedAt: ClockStamp?
+    /// The slots that this restart is to copy, until the next comparison with the primary.
+    var restartedFor: [String] = []
     private var token = FencingToken.never
     /// Copies were made since the server stopped, or could not be.
     var isCopied = false
@@ -58,7 +60,7 @@ struct SlotMemory: Sendable {
         guard let primary = c.state.primary, primary.phase == .serving else { return }
         (isSorted, failedDrops) = (false, 0)
         // Who led, or was interrupted by a change of the primary, begins anew.
-        if primary.token != token { (token, restartedAt) = (primary.token, nil) }
+        if primary.token != token { (token, restartedAt, restartedFor) = (primary.token, nil, []) }
         if primary.node != c.me { confirmed = [:] }
         let isOwn = primary.node == c.me
         let reported = c.report(of: primary.node)?.facts?.server
@@ -118,7 +120,7 @@ struct SlotMemory: Sendable {
 
     mutating func looked(_ found: [SlotCopy]?, now: ClockStamp) {
         lookedAt = now
-        if let found { (copies, lookedUnder) = (found, asksUnder) }
+        if let found { (copies, lookedUnder, restartedFor) = (found, asksUnder, []) }
         lookedFor = Set((known ?? [:]).keys)
     }
 
