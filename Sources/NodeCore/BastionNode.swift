@@ -256,7 +256,7 @@ package struct NodeSettings: Sendable, Hashable {
 extension RaftSettings {
     mutating func follow(lease: Duration) {
         let ticks = Int(LeaseTimes.electionTimeout(lease).inNanoseconds / NodeSettings.tickNanoseconds)
-        (electionTicks, electionSpread, checkQuorumTicks, preVoteRetryTicks) = (ticks, ticks / 5, max(100, ticks), heartbeatTicks)
+        (electionTicks, electionSpread, checkQuorumTicks, voteRetryTicks) = (ticks, ticks / 5, max(100, ticks), heartbeatTicks)
     }
 }
 

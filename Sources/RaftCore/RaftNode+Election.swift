@@ -28,18 +28,18 @@ extension RaftNode {
         if state == .precandidate { precandidateTicks += 1 }
         if electionElapsed >= electionTimeout {
             campaign()
-        } else if let interval = preVoteRetryInterval, electionElapsed.isMultiple(of: interval) {
-            requestPreVotes()
+        } else if let interval = voteRetryInterval, electionElapsed.isMultiple(of: interval) {
+            requestMissingVotes()
         }
     }
 
-    /// nil unless a pre-vote is under way that is to be repeated.
-    var preVoteRetryInterval: Int? { state == .precandidate ? settings.preVoteRetryTicks : nil }
+    /// nil unless a pre-vote or an election is under way whose requests are to be repeated.
+    var voteRetryInterval: Int? { state == .precandidate || state == .candidate ? settings.voteRetryTicks : nil }
 
     /// RA4. RA2: it asks for pre-votes at once, which raises no term and is ignored wherever another leader is heard.
     mutating func stepDownWithoutQuorum() {
         becomeFollower(term: term, leader: nil)
-        if settings.preVote, settings.preVoteRetryTicks != nil { campaign() }
+        if settings.preVote, settings.voteRetryTicks != nil { campaign() }
     }
 
     mutating func drawElectionTimeout() {
@@ -85,18 +85,14 @@ extension RaftNode {
             becomeCandidate(byTransfer: false)
             return
         }
-        requestPreVotes()
-    }
-
-    private mutating func requestPreVotes() {
-        requestVotes(term: term.next, .init(lastIndex: log.lastIndex, lastTerm: log.lastTerm, preVote: true))
+        requestMissingVotes()
     }
 
     /// RA2: after a time without a quorum, the former leader probably returns at the same moment, and it has the virtual IP's sessions.
     /// A member yields only once, or a slow network would never elect it.
     private mutating func wonPreVote() {
         let grace = settings.formerLeaderGraceTicks
-        guard settings.preVoteRetryTicks != nil, precandidateTicks >= grace, ledTerm != term, !hasYielded else {
+        guard settings.voteRetryTicks != nil, precandidateTicks >= grace, ledTerm != term, !hasYielded else {
             return becomeCandidate(byTransfer: false)
         }
         becomeFollower(term: term, leader: nil)
@@ -107,6 +103,7 @@ extension RaftNode {
     /// The own vote travels like any other: it counts once it is durable (RA13).
     private mutating func becomeCandidate(byTransfer: Bool) {
         state = .candidate
+        isTransferCandidate = byTransfer
         leader = nil
         term = term.next
         vote = id
@@ -114,12 +111,15 @@ extension RaftNode {
         drawElectionTimeout()
         votes = [:]
         send(.voteResponse(.init(granted: true)), to: id)
-        requestVotes(term: term, .init(lastIndex: log.lastIndex, lastTerm: log.lastTerm, transfer: byTransfer))
+        requestMissingVotes()
     }
 
-    private mutating func requestVotes(term: Term, _ request: RaftMessage.VoteRequest) {
+    private mutating func requestMissingVotes() {
+        let isPreVote = state == .precandidate
+        let request = RaftMessage.VoteRequest(
+            lastIndex: log.lastIndex, lastTerm: log.lastTerm, preVote: isPreVote, transfer: !isPreVote && isTransferCandidate)
         for voter in log.membership.voters where voter != id && votes[voter] == nil {
-            send(.voteRequest(request), to: voter, term: term)
+            send(.voteRequest(request), to: voter, term: isPreVote ? term.next : term)
         }
     }
 
@@ -134,11 +134,10 @@ extension RaftNode {
             return
         }
         let granted = isUpToDate && (vote == nil || vote == message.from)
-        if granted {
-            if vote == nil {
-                vote = message.from
-                storage.hardStateChanged()
-            }
+        // A repeated request resets no timer: its sender may be unable to receive, and another member must then campaign.
+        if granted, vote == nil {
+            vote = message.from
+            storage.hardStateChanged()
             electionElapsed = 0
         }
         send(.voteResponse(.init(granted: granted)), to: message.from)

@@ -37,7 +37,7 @@ extension RaftNode {
     /// After how many ticks this server has something to do although nobody says anything: a heartbeat or an election.
     package var ticksUntilDue: Int {
         guard state == .leader else {
-            let untilRetry = preVoteRetryInterval.map { $0 - electionElapsed % $0 } ?? .max
+            let untilRetry = voteRetryInterval.map { $0 - electionElapsed % $0 } ?? .max
             return max(1, min(electionTimeout - electionElapsed, untilRetry))
         }
         return max(1, min(heartbeatInterval - roundElapsed, isSteady ? heartbeatInterval : settings.heartbeatTicks - heartbeatElapsed))

@@ -38,6 +38,8 @@ package struct RaftNode: Sendable {
     var precandidateTicks = 0
     /// RA2: it has waited for the former leader, and has known no leader since.
     var hasYielded = false
+    /// RA8: its latest candidacy began with a leadership transfer.
+    var isTransferCandidate: Bool = false
     var assembly: SnapshotAssembly?
     var storage: StorageProgress
     var outbox: [RaftMessage] = []
@@ -177,7 +179,7 @@ extension RaftNode {
         switch message.body {
         case .voteRequest(let request):
             // RA2: a leader that asks for votes has stepped down, however recently its heartbeats arrived.
-            if settings.preVoteRetryTicks != nil, message.from == leader { leader = nil }
+            if settings.voteRetryTicks != nil, message.from == leader { leader = nil }
             if isSticky && !request.transfer { return false }
             if !request.preVote { becomeFollower(term: message.term, leader: nil) }
         case .voteResponse(let response):

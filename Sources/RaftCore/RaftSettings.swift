@@ -13,8 +13,8 @@ package struct RaftSettings: Sendable, Hashable {
     package var checkQuorum = true
     /// RA16: after a split vote the next try comes after a random number of ticks in this range.
     package var splitVoteRetryTicks = 5...30
-    /// RA2: an unanswered pre-vote is repeated this often, and the former leader has the first claim. nil: neither.
-    package var preVoteRetryTicks: Int?
+    /// RA2: an unanswered pre-vote or vote request is repeated this often, and the former leader has the first claim. nil: neither.
+    package var voteRetryTicks: Int?
     /// RA2: a pre-vote that took this long to win shows that the quorum was lost. The winner then waits as long for the former leader.
     package var formerLeaderGraceTicks = 40
     /// RA18: disks that recover from a common stall within this time of each other count as equally fast.

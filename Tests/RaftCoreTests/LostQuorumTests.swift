@@ -6,7 +6,7 @@ struct LostQuorumTests {
     private func led(_ count: Int = 3, seed: Int = 1) -> TestCluster {
         var settings = RaftSettings()
         (settings.electionTicks, settings.electionSpread, settings.checkQuorumTicks) = (120, 24, 120)
-        settings.preVoteRetryTicks = 10
+        settings.voteRetryTicks = 10
         var cluster = TestCluster(count, settings: settings, seed: UInt64(seed) * 97)
         cluster.elect(1)
         return cluster
@@ -63,6 +63,48 @@ struct LostQuorumTests {
         #expect(cluster[2].leader == server(1) && cluster[3].leader == server(1))
         cluster.tick(10)
         #expect(cluster.leaders == [1])
+    }
+
+    private func dropVotes(of cluster: inout TestCluster, requests: Bool) {
+        cluster.drops = { message in
+            switch message.body {
+            case .voteRequest(let request): requests && !request.preVote
+            case .voteResponse(let response): !requests && !response.preVote && message.from != message.to
+            default: false
+            }
+        }
+    }
+
+    @Test(arguments: [true, false]) func `RA2: a lost vote costs one retry and no further term`(losesRequests: Bool) {
+        var cluster = led()
+        dropAllLinks(of: &cluster, ticks: 800)
+        dropVotes(of: &cluster, requests: losesRequests)
+        cluster.tick(10)
+        #expect(cluster[1].role == .candidate && cluster[1].ticksUntilDue <= 10)
+        cluster.drops = { _ in false }
+        cluster.tick(10)
+        #expect(cluster.leaders == [1] && cluster[1].term == term(2))
+    }
+
+    @Test func `RA8: the repeated vote request of a transfer is answered by members that still hear the leader`() {
+        var cluster = led()
+        dropVotes(of: &cluster, requests: true)
+        #expect(cluster[1].transferLeadership(to: server(2)) == .success(server(2)))
+        cluster.tick(1, only: [1])
+        #expect(cluster[2].role == .candidate)
+        cluster.drops = { _ in false }
+        cluster.tick(10, only: [2])
+        #expect(cluster.leaders == [2] && cluster[2].term == term(2))
+    }
+
+    @Test func `RA2: repeated vote requests do not postpone a voter's own campaign`() {
+        var cluster = led()
+        dropAllLinks(of: &cluster, ticks: 800)
+        dropVotes(of: &cluster, requests: false)
+        cluster.tick(10, only: [1])
+        let due = cluster[2].ticksUntilDue
+        cluster.tick(50)
+        #expect(cluster[1].role == .candidate && cluster[2].ticksUntilDue == due - 50)
     }
 
     @Test func `RA3: repeated pre-votes do not disturb a leader that has its quorum`() {

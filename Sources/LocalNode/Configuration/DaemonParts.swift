@@ -125,7 +125,7 @@ extension NodeConfiguration {
         if let timeout = raft.electionTimeout {
             settings.electionFollowsLease = false
             settings.raft.electionTicks = Int(timeout.inMilliseconds / 10)
-            settings.raft.preVoteRetryTicks = settings.raft.heartbeatTicks
+            settings.raft.voteRetryTicks = settings.raft.heartbeatTicks
             settings.raft.checkQuorumTicks = max(1, settings.raft.electionTicks * 2 - 20)
         }
         settings.policy = policySettings
