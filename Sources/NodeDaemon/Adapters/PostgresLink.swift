@@ -52,9 +52,12 @@ package final class PostgresLink: Sendable {
     }
 
     /// Looks at the server until the task is cancelled, at the interval the core wants.
-    package func observe() async {
+    ///
+    /// - Parameter waitUntilEvaluated: Returns when the core has taken the facts, so that a slow core gets fewer instead of a backlog.
+    package func observe(waitUntilEvaluated: @Sendable () async -> Void) async {
         while !Task.isCancelled {
             await look()
+            await waitUntilEvaluated()
             let interval = state.withLock { $0.interval < .seconds(1) ? $0.interval : $0.healthInterval }
             await wakeup.wait(atMost: interval)
         }

@@ -34,7 +34,7 @@ extension Daemon {
             environment: ProcessInfo.processInfo.environment, silence: { [driver] in .milliseconds(driver.millisecondsSinceStep) })
         defer { watchdog?.stop() }
         guardLink?.start(onLease: proxy.supervisor.setLease)
-        let observing = Task { () -> Void in await postgres?.observe() }
+        let observing = Task { () -> Void in await postgres?.observe(waitUntilEvaluated: { await self.driver.look { _ in } }) }
         let keeping = Task { await self.pruneQuarantine() }
         let certifying = [Task { await self.renewCertificates() }, Task { await self.followCertificates(renewals) }]
         let serving = Task { () -> BastionError? in

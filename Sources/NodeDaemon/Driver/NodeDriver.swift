@@ -16,6 +16,7 @@ import Synchronization
 ///   timer or guard work ever waits for them (ST9).
 package final class NodeDriver: @unchecked Sendable {
     private let loop: any EventLoop
+    private let runner: FairTaskRunner
     private var node: BastionNode
     private let outside: any EffectPerformer
     private var alarm: (at: ClockStamp, timer: Scheduled<Void>)?
@@ -38,16 +39,23 @@ package final class NodeDriver: @unchecked Sendable {
     ) {
         self.node = node
         self.loop = loop
+        runner = FairTaskRunner(loop: loop)
         self.outside = outside
         self.wallClock = wallClock
     }
 
     /// Time begins to pass.
-    package func start() { submit(.tick) }
+    package func start() {
+        loop.flatSubmit { self.runner.start() }.whenFailure { [outside] error in
+            outside.perform(.halt(.failed, "could not create a pipe for the event loop: \(error)"))
+        }
+        submit(.tick)
+    }
 
     package func stop() {
         loop.execute {
             self.isStopped = true
+            self.runner.stop()
             self.alarm?.timer.cancel()
             self.alarm = nil
             for waiting in self.requests.values {
@@ -115,7 +123,7 @@ package final class NodeDriver: @unchecked Sendable {
     private func askForTurn() {
         guard !turnIsDue else { return }
         turnIsDue = true
-        loop.execute { self.turn() }
+        runner.execute { self.turn() }
     }
 
     private func turn() {
