@@ -76,6 +76,17 @@ import Testing
         expectWhole(sim)
     }
 
+    @Test func `SE13 a rolling restart promotes no replica that is known to differ`() throws {
+        let sim = cluster(1)
+        let primary = try #require(sim.primary)
+        for machine in sim.machines { machine.postgres.awaitsRestart = true }
+        for machine in sim.machines where machine !== primary { machine.postgres.difference = "the collation differs" }
+        sim.run(for: seconds(2))
+        _ = try #require(plan(.restartPending(node: nil), in: nil, sim)).get()
+        #expect(ends(sim, within: seconds(120)) == .done, "\(last(sim)?.message ?? "")")
+        #expect(sim.primary === primary && !primary.postgres.awaitsRestart)
+    }
+
     @Test func `what is refused at its time is tried for five minutes and then recorded`() throws {
         let sim = cluster(3)
         let old = try #require(sim.primary)

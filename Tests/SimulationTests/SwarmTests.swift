@@ -68,6 +68,7 @@ import Testing
             (2353, "CH13: the operator repeated a hinted failover in step with the late reports of a node with a slow clock"),
             (2969, "SE2: as 1593, with three synchronous replicas"),
             (3021, "RA20: the feature level was raised behind the uncommitted addition of an older member"),
+            (3679, "SE13: the scenario made a replica differ just before a scheduled switchover, between two health checks"),
             (3879, "D37: the checker took a primary that a failed demotion had never stopped for one that started again"),
             (4296, "AG26: as 1025, with three data nodes"),
             (4641, "CH13: the operator did not follow the hint of a standby cluster that had never seen its upstream's position"),

@@ -5,7 +5,8 @@ import NodeCore
 /// SE13: replicas that would not give the primary's answers get no reads, and no failover chooses them.
 enum SimDifferingReplica {
     static func run(in sim: Simulation) {
-        guard let primary = sim.primary else { return }
+        // A scheduled switchover can choose a replica before its next health check has found the difference.
+        guard let primary = sim.primary, (sim.leaderState?.plans ?? []).open.isEmpty else { return }
         let differing = sim.machines.filter { $0 !== primary && $0.kind == .data && sim.random.chance(0.7) }
         guard !differing.isEmpty else { return }
         sim.mark("differing replica")

@@ -14,7 +14,7 @@ package final class SimPostgres {
     var replacement: SimReplacement?
     /// What the readiness check reports.
     var promotionObstacle: String?
-    var difference: String?
+    package var difference: String?
     private(set) lazy var upgrade = SimUpgradeFiles(self)
     /// Of the server that may commit now, as its clients see it.
     package var isWritable: Bool { server?.acceptsWrites == true }
