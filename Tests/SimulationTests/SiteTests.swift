@@ -45,6 +45,24 @@ import Testing
         #expect(try !view(sim).synchronous.degraded && sim.checks.violation == nil)
     }
 
+    @Test(arguments: [
+        (["east", "east", "west", "west", "north"], [], "node2"),
+        (["east", "west", "west", "west", "north"], ["west"], "node1"),
+    ])
+    func `SE15 a rolling restart keeps the primary in its site`(sites: [String], manual: [String], primary: String) throws {
+        let sim = try cluster(seed: 1) {
+            $0.sites = SimSites(names: sites)
+            $0.sites?.settings.manual = manual
+        }
+        let servers = sim.machines.prefix(4).map(\.postgres)
+        for server in servers { server.awaitsRestart = true }
+        sim.run(for: seconds(2))
+        sim.operators?.ask(.plan(.restartPending(node: nil), at: nil, zoneMinutes: 0)) { _ in }
+        #expect(sim.run(atMost: seconds(120)) { sim.leaderState?.plans?.last?.status == .done && sim.complaint == nil })
+        #expect(sim.primary?.name.rawValue == primary)
+        #expect(servers.allSatisfy { !$0.awaitsRestart } && sim.checks.violation == nil)
+    }
+
     /// A simulated replica never notices a cut link, so only the lab covers a site that still reaches the witness.
     @Test func `SE14 commits wait only briefly for a site that has fallen silent`() throws {
         let sim = try cluster(seed: 1)

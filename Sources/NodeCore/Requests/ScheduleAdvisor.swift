@@ -106,8 +106,9 @@ struct ScheduleAdvisor {
             }
             return .request(.restart(node: node))
         case .switchover:
-            let fit = servers.filter { $0.pendingAsPrimary?.isEmpty == true }.map(\.name)
-            let target = observed.mostAdvanced(state.dataNodes.filter { fit.contains($0.name) })
+            let fit = servers.filter { $0.pendingAsPrimary?.isEmpty == true }.compactMap { state.nodes[$0.name] }
+            let best = observed.changeChecks.inBestSite(fit.map(observed.factCollector.facts(of:)))
+            let target = observed.mostAdvanced(best.compactMap { state.nodes[$0.name] })
             return .request(.switchover(to: target, maxLagBytes: nil, maxTransactionSeconds: nil))
         }
     }
@@ -118,7 +119,7 @@ struct ScheduleAdvisor {
             let isPrimary = observed.isPrimaryNode(node.name)
             let mayLead =
                 !isPrimary && report.isStreaming && state.primary != nil && observed.changeChecks.objection(toPromoting: node.name) == nil
-                && observed.factCollector.facts(of: node).takeoverObjection == nil
+                && observed.factCollector.facts(of: node).takeoverObjection == nil && !state.sitePlacement.needsOperator(for: node)
             return RestartOrder.Server(
                 name: node.name, isPrimary: isPrimary, pending: observed.pendingRestart(server, isPrimary: isPrimary),
                 pendingAsPrimary: mayLead ? observed.pendingRestart(server, isPrimary: true) : nil)
