@@ -53,6 +53,11 @@ struct ClusterObservation {
         return node.standing == .joining || (node.standing == .ready && node.dataID != facts.dataID) ? facts.dataID : nil
     }
 
+    /// SE15: the most advanced of those `nodes` that are in the best site for a primary.
+    func preferredSuccessor(among nodes: [NodeRecord]) -> NodeName? {
+        mostAdvanced(changeChecks.inBestSite(nodes.map(factCollector.facts(of:))).compactMap { state.nodes[$0.name] })
+    }
+
     /// By what it received, then as `CandidateSelection` does.
     func mostAdvanced(_ nodes: [NodeRecord]) -> NodeName? {
         func position(_ node: NodeRecord) -> WALPosition {

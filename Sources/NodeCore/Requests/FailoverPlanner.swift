@@ -65,8 +65,7 @@ struct FailoverPlanner: RequestPlanner {
                 to: node, state, report: observed.reports[node.name]?.report, isFresh: true, primaryAnswers: observed.answers(primary)
             ).isEmpty
         }
-        let best = checks.inBestSite((ready.isEmpty ? possible : ready).compactMap { checks.facts.node(named: $0.name) })
-        return observed.mostAdvanced(best.compactMap { state.nodes[$0.name] })
+        return observed.preferredSuccessor(among: ready.isEmpty ? possible : ready)
     }
 
     /// P01: a cluster founded over a running standby has no primary until an operator asks for one.

@@ -107,9 +107,7 @@ struct ScheduleAdvisor {
             return .request(.restart(node: node))
         case .switchover:
             let fit = servers.filter { $0.pendingAsPrimary?.isEmpty == true }.compactMap { state.nodes[$0.name] }
-            let best = observed.changeChecks.inBestSite(fit.map(observed.factCollector.facts(of:)))
-            let target = observed.mostAdvanced(best.compactMap { state.nodes[$0.name] })
-            return .request(.switchover(to: target, maxLagBytes: nil, maxTransactionSeconds: nil))
+            return .request(.switchover(to: observed.preferredSuccessor(among: fit), maxLagBytes: nil, maxTransactionSeconds: nil))
         }
     }
 
