@@ -118,6 +118,18 @@ import Testing
         #expect(sim.machines[0].client.lastAcknowledgedAt == last && sim.checks.violation == nil)
     }
 
+    @Test func `SE14 in strict mode a new primary acknowledges nothing until another site returns`() throws {
+        let sim = try cluster(seed: 1) { $0.settings.policy.synchronousMode = .strict }
+        for machine in sim.machines.prefix(2) { machine.crash() }
+        let lostAt = sim.now + seconds(1)
+        sim.run(for: seconds(20))
+        let primary = try #require(sim.primary)
+        #expect(sim.site(of: primary) == "west" && primary.client.lastAcknowledgedAt < lostAt)
+        sim.machines[1].boot()
+        #expect(sim.run(atMost: seconds(60)) { primary.client.lastAcknowledgedAt > lostAt })
+        #expect(sim.checks.violation == nil)
+    }
+
     @Test(arguments: [SitePolicy.Synchronous.any, .local])
     func `SE17 commits that may stay in the site are at risk, and no failover hides that`(place: SitePolicy.Synchronous) throws {
         let sim = try cluster(seed: 1) { $0.sites?.settings.synchronous = place }

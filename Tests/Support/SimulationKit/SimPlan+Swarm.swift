@@ -31,6 +31,11 @@ extension SimPlan {
         if nodes == 5, witnesses == 0, tags.isEmpty, random.chance(0.6) { witnesses = 1 }
         if random.chance(0.25) { drawNodeCount(&random) }
         sites = SimSites(nodes: nodes, witnesses: witnesses, &random)
+        // The strongest promise. Independent draws combine these two too rarely.
+        if [38, 78].contains(seed % 100) {
+            settings.policy.synchronousMode = .strict
+            sites?.settings.synchronous = .remote
+        }
         faults += [.loseSite, .loseSite, .cutSites, .cutSites, .slowSites].filter { _ in random.chance(0.6) }
         // These expect a local network, and that every replica may take over.
         (disturbances, losesMachine, losesSource) = ([], false, false)
