@@ -60,6 +60,22 @@ import Testing
         #expect(short.exitStatus == 6)
     }
 
+    @Test func `a daemon that is stopping confirms no condition`() async throws {
+        let gateway = example()
+        await gateway.enter(phase: .stopping)
+        #expect(try await run("wait", #"{"conditions":["leader"]}"#, on: gateway, wait: .seconds(30)).error?.code == .unavailable)
+    }
+
+    @Test(arguments: [("wait", #"{"conditions":["resumed"]}"#), ("op.wait", #"{"id":"op-48231"}"#)])
+    func `a daemon that is starting answers once it is ready`(operation: String, input: String) async throws {
+        let gateway = example()
+        await gateway.enter(phase: .starting)
+        async let answer = run(operation, input, on: gateway, wait: .seconds(600))
+        #expect(try await run(operation, input, on: gateway, wait: .milliseconds(60)).exitStatus == 6)
+        await gateway.enter(phase: .ready)
+        #expect(try await answer.exitStatus == 0)
+    }
+
     @Test func `op wait ends as the operation ended`() async throws {
         #expect(try await run("op.wait", #"{"id":"op-48231"}"#, on: example(), wait: .seconds(1)).exitStatus == 0)
         #expect(try await run("op.wait", #"{"id":"op-0"}"#, on: example(), wait: .seconds(1)).exitStatus == 10)

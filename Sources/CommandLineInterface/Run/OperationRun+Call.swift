@@ -23,7 +23,6 @@ extension OperationRun {
         return filters
     }
 
-    private static let waitingReads = ["wait", "op.wait"]
     /// The daemon itself says that the wait was too long; the connection has to last until then.
     private static let grace: Duration = .seconds(2)
 
@@ -46,7 +45,7 @@ extension OperationRun {
         let isChange = definition.risk != .reads
         let isOwn = definition.parameters.contains { $0.name == "timeout" }
         let timeout = (isOwn ? nil : arguments.duration("timeout")) ?? defaultTimeout(definition)
-        let waits = (isChange && !arguments.flag("no_wait")) || waitingReads.contains(definition.name)
+        let waits = (isChange && !arguments.flag("no_wait")) || WaitLoop.operations.contains(definition.name)
         return OperationCall(
             operation: definition.name, input: arguments.input(of: definition.parameters), requestID: requestID,
             idempotencyKey: isChange ? RequestID(terminal.randomID()) : nil,

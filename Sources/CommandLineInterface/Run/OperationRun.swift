@@ -131,6 +131,9 @@ struct OperationRun: Sendable {
     }
 
     private func send(_ call: OperationCall, through invoker: any OperationInvoker) async throws(BastionError) -> OperationEnvelope {
+        if WaitLoop.operations.contains(definition.name) {
+            return try await WaitLoop(call: call, isQuiet: printer.output.isQuiet, terminal: terminal).run(through: invoker)
+        }
         guard definition.risk != .reads, !arguments.flag("no_wait"), !call.dryRun else { return try await invoker.invoke(call) }
         let progress = ProgressLines(
             isShown: !printer.output.isQuiet, asJSON: printer.output.format == .jsonl, terminal: terminal)

@@ -14,6 +14,8 @@ package struct DaemonGateway: ClusterGateway {
     let desk: NodeDesk
     let memberWatch: MemberWatch
 
+    package var phase: DaemonPhase { desk.phase }
+
     package func view() async -> ClusterView {
         var view = await driver.view()
         view.healthChecks = health.entries

@@ -55,6 +55,7 @@ extension Daemon {
         let join = start.joins ? JoinRequest(configuration, rejoins: start.rejoins, watch: memberWatch) : nil
         let joining = Task { () -> Void in await join?.run(self.transport, self.driver, self.effects) }
         var outcome = await signals.wait { self.reload() }
+        gateway.desk.enter(phase: .stopping)
         if case .fatal(let error) = outcome, error.code == .removed, await memberWatch.hasLaterMemberID() {
             outcome = .reverted(reason: "it has rejoined with another member ID since")
         }
@@ -73,6 +74,7 @@ extension Daemon {
             if await driver.look({ $0.isSettled && (!joins || $0.state.cluster != nil) }) { break }
             do { try await Task.sleep(for: .milliseconds(100)) } catch { return }
         }
+        gateway.desk.enter(phase: .ready)
         _ = pgb_notify("READY=1")
         effects.log(NodeEvent(.info, "daemon.ready", "ready"))
         // The start needs more memory than all that follows.

@@ -1,5 +1,6 @@
 import ClusterModel
 import HTTPAPI
+import Operations
 import Synchronization
 
 /// Carries out what another node, or this node's own API, asks of this one daemon.
@@ -26,6 +27,12 @@ package final class NodeDesk: Sendable {
     }
 
     private let services = Mutex<Services?>(nil)
+    private let currentPhase: Mutex<DaemonPhase> = Mutex(.starting)
+
+    var phase: DaemonPhase { currentPhase.withLock { $0 } }
+
+    /// A daemon that is stopping does not become ready.
+    func enter(phase: DaemonPhase) { currentPhase.withLock { if $0 != .stopping { $0 = phase } } }
 
     func connect(_ services: Services) { self.services.withLock { $0 = services } }
 
@@ -54,6 +61,7 @@ package final class NodeDesk: Sendable {
         case .reload: return .reloaded(try await services.reload())
         case .takeHold(let seconds): return .changed(try await services.takeHold(seconds, metadata))
         case .restartDaemon(let seconds):
+            enter(phase: .stopping)
             services.restart(seconds)
             return .done("the daemon exits, and its supervisor restarts it")
         case .incarnation: return .text(services.incarnation)

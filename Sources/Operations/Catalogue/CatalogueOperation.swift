@@ -111,6 +111,7 @@ private struct NodeAnswer: Sendable {
 
 /// The cluster as operations see it; the daemon implements it over its node, tests over a value.
 package protocol ClusterGateway: Sendable {
+    var phase: DaemonPhase { get async }
     /// This node's present view.
     func view() async -> ClusterView
     /// What every envelope says of it.

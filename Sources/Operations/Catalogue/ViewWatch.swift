@@ -50,6 +50,18 @@ enum ViewWatch {
         }
     }
 
+    /// Waits for the end of the daemon's start, and returns what is left of `limit`.
+    static func waitUntilReady(_ gateway: any ClusterGateway, limit: Duration) async throws(BastionError) -> Duration {
+        guard await gateway.phase == .starting else { return limit }
+        let start = ContinuousClock.now
+        for await _ in views(of: gateway, limit: limit) where await gateway.phase != .starting {
+            return max(.zero, limit - start.duration(to: .now))
+        }
+        throw BastionError(
+            .timeout, "the daemon was not ready within \(DurationValue(limit))", detail: "It has not heard from a Raft leader yet.",
+            hint: "see `pgbastion status`, or increase --timeout")
+    }
+
     /// The first value `match` finds within `limit`; nil when there was none.
     static func first<Found: Sendable>(
         of gateway: any ClusterGateway, limit: Duration, _ match: (ClusterView) -> Found?

@@ -58,7 +58,9 @@ package enum WaitOperation: CatalogueOperation {
         var last: [Output.Condition] = []
         // An interval of nothing would be a busy loop.
         let interval = input.interval.map { max($0.duration, .milliseconds(20)) }
-        for await view in ViewWatch.views(of: gateway, limit: limit, interval: interval) {
+        let remaining = try await ViewWatch.waitUntilReady(gateway, limit: limit)
+        for await view in ViewWatch.views(of: gateway, limit: remaining, interval: interval) {
+            if await gateway.phase == .stopping { throw BastionError(.unavailable, "the daemon is stopping") }
             last = conditions.map { condition in
                 let verdict = condition.evaluate(view)
                 return Output.Condition(text: condition.text, met: verdict.met, actual: verdict.actual)

@@ -8,9 +8,9 @@ package enum OpWaitOperation: CatalogueOperation {
         errorCodes: [.notFound, .timeout, .failed, .incomplete], examples: ["pgbastion op wait op-48231"])
 
     package static func perform(_ input: OneID, in context: OperationContext) async throws(BastionError) -> OperationRow {
-        _ = try await context.gateway.view().requireOperation(input.id)
         var waiting = context
-        waiting.waitLimit = context.waitLimit ?? .seconds(60)
+        waiting.waitLimit = try await ViewWatch.waitUntilReady(context.gateway, limit: context.waitLimit ?? .seconds(60))
+        _ = try await context.gateway.view().requireOperation(input.id)
         guard let finished = try await OperationFollower.outcome(of: input.id, in: waiting) else {
             throw OperationFollower.timeout(input.id, limit: .seconds(60))
         }

@@ -3,6 +3,8 @@ import Operations
 
 /// Three nodes with fixed values: what the golden files show.
 struct SampleGateway: ClusterGateway {
+    let phase = DaemonPhase.ready
+
     func view() async -> ClusterView { SampleCluster.view }
 
     func submit(

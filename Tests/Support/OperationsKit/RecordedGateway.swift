@@ -20,6 +20,7 @@ package actor RecordedGateway: ClusterGateway {
     /// What the leader says of a change that is only rehearsed.
     package typealias Judgement = @Sendable (ClusterRequest) throws(BastionError) -> ClusterReply
 
+    package private(set) var phase: DaemonPhase = .ready
     package private(set) var submissions: [Submission] = []
     package private(set) var questions: [(node: NodeName, request: NodeRequest)] = []
     private let nodeBehaviour: NodeBehaviour
@@ -64,6 +65,8 @@ package actor RecordedGateway: ClusterGateway {
         change(&current)
         tellWatchers()
     }
+
+    package func enter(phase: DaemonPhase) { self.phase = phase }
 
     package func view() async -> ClusterView { current }
 
