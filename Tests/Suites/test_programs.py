@@ -1,6 +1,7 @@
 """Test programs that are not written for pytest: the Swift tests, the linters and the checks of the package."""
 
 import os
+import signal
 import subprocess
 
 import pytest
@@ -20,7 +21,14 @@ OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"',
 
 def execute(*command, **variables):
     environment = os.environ | {name: str(value) for name, value in variables.items()}
-    status = subprocess.run(command, cwd=SOURCE, stdin=subprocess.DEVNULL, env=environment, check=False).returncode
+    process = subprocess.Popen(command, cwd=SOURCE, stdin=subprocess.DEVNULL, env=environment, process_group=0)
+    try:
+        status = process.wait()
+    finally:
+        # After a timeout or an interruption. SIGKILL would keep a script from stopping its servers.
+        if process.poll() is None:
+            os.killpg(process.pid, signal.SIGTERM)
+            process.wait(60)
     expect(status == 0, f"exit status {status}: {' '.join(map(str, command))}")
 
 
