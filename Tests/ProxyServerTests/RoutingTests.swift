@@ -26,7 +26,8 @@ import Testing
                     == [BackendSessions(backend: fixture.servers[1].backend, portType: .primary, count: 1)])
             client.send(Wire.terminate)
             try await client.close()
-            try await fixture.events.wait("parted") { $0.contains(.parted(.primary, backend: ProxyFixture.name(2))) }
+            let events = try await fixture.events.wait("closed") { $0.contains(.closed(.primary)) }
+            #expect(events.contains(.parted(.primary, backend: ProxyFixture.name(2))))
             #expect(fixture.proxy.activity().sessions == [])
         }
     }
