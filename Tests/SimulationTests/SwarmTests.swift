@@ -82,6 +82,7 @@ import Testing
             (7320, "CH6: the checker gave the guard of a machine that woke up no time to kill a server that resists SIGSTOP"),
             (8481, "SE2: as 1593, when the former rule was dropped"),
             (8763, "AG26: the simulated server created a slot at its flushed position, before vacuums that were not flushed yet"),
+            (18338, "RA13: the simulated disk queued a write of a daemon that had ended, and never completed those of the next one"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
         #expect(SimRun.swarm(seed).failure == nil, "\(was)")

@@ -261,7 +261,8 @@ package final class SimDaemon {
     }
 
     private func persist(_ batch: PersistBatch) {
-        machine.disk.write(batch)
+        // An earlier effect of this step may have ended the daemon. Its batch would block those of the next one, which counts from 1.
+        if process.isAlive { machine.disk.write(batch) }
         let delay = machine.disk.finish(now: sim.now, duration: sim.random.time(sim.plan.fsync)) - sim.now
         sim.after(delay, on: process) { [self] in
             machine.disk.persisted(through: batch.number)
