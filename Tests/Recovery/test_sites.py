@@ -197,6 +197,28 @@ def test_primary_stays_in_its_site(lab, sites):
     expect(shown["state"] == "running", f"the witness is shown as {shown['state']}")
 
 
+@pytest.mark.parametrize("has_neighbor", [True, False], ids=["switchover", "in_place"])
+def test_rolling_restart_keeps_the_primary_in_its_site(lab, sites, has_neighbor):
+    """Without a neighbor, only the manual site could take over."""
+    cluster = sites(REMOTE if has_neighbor else REMOTE | {"sites.manual": "[west]"})
+    node1, node2, node3, node4, _ = cluster.nodes
+    cluster.start_writes()
+    cluster.wait_until_awaited(node3, node4)
+    if not has_neighbor:
+        node1.run("pgbastion node tag node2 nofailover=true --yes")
+    node1.run("pgbastion pgconfig set max_connections=150 --yes")
+    names = {node.name for node in cluster.data_nodes}
+    wait("every server needs a restart", 60, lambda: set(node1.run("pgbastion pgconfig pending-restart -o name").split()) == names)
+    node1.run("pgbastion node restart --pending --yes")
+    cluster.wait_healthy()
+    expect(lab.primary() is (node2 if has_neighbor else node1), f"the primary is {lab.primary().name}")
+    for node in cluster.data_nodes:
+        expect(node.sql("SHOW max_connections") == "150", f"{node.name} was not restarted")
+    cluster.wait_until_awaited(node3, node4)
+    cluster.wait_for_writes(cluster.data_nodes)
+    expect_acknowledged_rows(lab)
+
+
 def test_clones_and_reads_stay_in_their_site(lab, sites):
     cluster = sites()
     node1, node2, node3, node4, _ = cluster.nodes
