@@ -71,10 +71,11 @@ test-%: setup program lab-package $(PATRONI:%=.build/patroni-%) ## the tests wit
 	$(if $(filter runbooks,$*),Tests/Recovery/runbook_table.py)
 
 # Only the core is compiled. With the static standard library the simulator takes a third less time.
-simulate: ## whole clusters in memory under faults: SEEDS=5000, or SEED=n for one
+simulate: ## whole clusters in memory under faults: SEEDS=5000, SITES=1 for only seeds with sites, or SEED=n for one
 	@$(INSTALL) $(BUILD_PACKAGES)
 	$(COMPILE) -c release --scratch-path .build/simulate --static-swift-stdlib --product pgbastion-simulate
-	$(if $(SEED),.build/simulate/release/pgbastion-simulate $(SEED),Tests/simulate.sh .build/simulate/release/pgbastion-simulate $(SEEDS))
+	$(if $(SEED),.build/simulate/release/pgbastion-simulate $(SEED),\
+		Tests/simulate.sh .build/simulate/release/pgbastion-simulate $(SEEDS) $(if $(SITES),8 10))
 
 mutations: ## deliberate safety bugs, each of which the simulator must catch: FILTER=regex, RECORD=1
 	SWIFT="$(SWIFT)" Tests/Mutations/mutations.py --seeds $(SEEDS) $(if $(RECORD),--record) '$(FILTER)'

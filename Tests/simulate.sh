@@ -1,13 +1,16 @@
 #!/bin/bash
-# Runs seeds 1 to SEEDS of the swarm on all processors. Prints progress, failures, and how many seeds reached each situation.
-# usage: simulate.sh PROGRAM SEEDS
+# Runs SEEDS seeds of the swarm on all processors. Prints progress, failures, and how many seeds reached each situation.
+# usage: simulate.sh PROGRAM SEEDS [FIRST STEP]
 set -euo pipefail
 program=$1
 seeds=$2
+first=${3:-1}
+step=${4:-1}
 
 # In batches, so that a crash costs few seeds and no processor idles at the end.
-for ((first = 1; first <= seeds; first += 25)); do
-    echo "$first" "$((first + 24 < seeds ? first + 24 : seeds))"
+for ((start = 0; start < seeds; start += 25)); do
+    end=$((start + 25 < seeds ? start + 25 : seeds))
+    echo "$((first + start * step))" "$((first + (end - 1) * step))" "$step"
 done | { xargs -L 1 -P "$(nproc)" "$program" || true; } | awk -v seeds="$seeds" '
     $1 == "seed" {
         if (++count % 500 == 0) print count " of " seeds " seeds"
