@@ -178,6 +178,7 @@ final class SimFeatureFaults {
     }
 
     private func run(command words: [String]) {
+        guard sim.operators?.followsHints == true else { return }
         if words.contains("cancel"), let id = words.last { sim.operators?.ask(.cancelOperation(id: id)) }
         guard let machine = sim.machines.first(where: { words.contains($0.name.rawValue) }) else { return }
         if words.contains("reinit") {

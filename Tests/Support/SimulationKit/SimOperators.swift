@@ -6,6 +6,8 @@ import NodeCore
 package final class SimOperators {
     private unowned let sim: Simulation
     package private(set) var isComplete = false
+    /// Off while a scenario checks what the cluster does by itself.
+    var followsHints: Bool = true
 
     init(_ sim: Simulation) { self.sim = sim }
 

@@ -33,6 +33,7 @@ package struct SimSiteLoss {
     package func lose(site: String) { if let loss = losses.first(where: { $0.name == site }) { lose(loss) } }
 
     private func lose(_ loss: SiteLoss) {
+        sim.operators?.followsHints = false
         sim.tell("site \(loss.name) is lost for good: \(loss)")
         sim.mark("site lost: failover \(loss.failover.rawValue)")
         let lost = sim.machines.filter { sim.site(of: $0) == loss.name || sim.site(of: $0) == nil }
