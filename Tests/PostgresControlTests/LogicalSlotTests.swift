@@ -116,9 +116,52 @@ struct LogicalSlotTests {
             }
         }
     }
+
+    @Test func `a former primary keeps its slot over its own promotions, but not over WAL of another primary (AG26)`() async {
+        await #expect(processExitsWith: .success) {
+            for restarts in [false, true] {
+                try await withNodes("node-1", "node-2", adjust: { $0.commandLineSettings["wal_level"] = "logical" }) { nodes in
+                    let (old, new) = (nodes[0], nodes[1])
+                    try await old.bootstrap()
+                    old.run("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')")
+                    old.run("COPY (SELECT 1) TO '\(old.input.dataDirectory)/pg_replslot/stray-file'")
+                    try await old.restart(following: nil)
+                    #expect(try await old.dropUnreadySlots() == "cdc")
+                    try await old.promote(to: 3)
+                    try await new.join(old)
+                    try await old.restart(following: nil)
+                    #expect(try await old.dropUnreadySlots() == "cdc")
+
+                    try await new.promote(to: 4)
+                    try await new.perform(.ensureSlots(keep: [old.name.slotName], drop: []))
+                    new.run("CREATE TABLE t (x int)")
+                    if restarts {
+                        try await old.restart(following: new)
+                    } else {
+                        try await old.perform(.applySettings(old.settings(following: new)))
+                    }
+                    let hasWAL = await old.catchesUp(with: new)
+                    #expect(hasWAL)
+                    #expect(try await old.dropUnreadySlots() == "none")
+                }
+            }
+        }
+    }
 }
 
 extension TestNode {
+    fileprivate func restart(following upstream: TestNode?) async throws {
+        server.stop()
+        try await perform(.prepareStandby(settings(following: upstream)))
+        try await start()
+    }
+
+    /// As before a promotion. Returns the logical slots that are left.
+    fileprivate func dropUnreadySlots() async throws -> String? {
+        try await perform(.dropCopies([]))
+        return server.query("SELECT coalesce(string_agg(slot_name, ','), 'none') FROM pg_replication_slots WHERE slot_type = 'logical'")
+    }
+
     fileprivate func run(_ statements: String...) {
         for statement in statements { #expect(server.query(statement) != nil, "\(statement)") }
     }

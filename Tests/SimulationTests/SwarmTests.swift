@@ -83,6 +83,8 @@ import Testing
             (8481, "SE2: as 1593, when the former rule was dropped"),
             (8763, "AG26: the simulated server created a slot at its flushed position, before vacuums that were not flushed yet"),
             (18338, "RA13: the simulated disk queued a write of a daemon that had ended, and never completed those of the next one"),
+            (28398, "SE17: the operator followed a hint after the loss of a site, and the checker took that failover for automatic"),
+            (44028, "AG26: a former primary whose promotion had failed kept its slot, although its successor vacuumed the catalog rows"),
         ] as [(UInt64, String)])
     func `a seed of the swarm that once failed stays green`(seed: UInt64, was: String) {
         #expect(SimRun.swarm(seed).failure == nil, "\(was)")

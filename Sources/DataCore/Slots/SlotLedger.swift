@@ -7,6 +7,13 @@ package struct SlotLedger: Sendable, Hashable {
 
     package init(isReady: [String: Bool] = [:]) { self.isReady = isReady }
 
+    /// For a primary that restarts as a standby without a source of WAL, to be promoted again. Its own promotion outdates no slot, but
+    /// that promotion may fail, and the control file then no longer shows that the server was a primary.
+    package init(slotsOfFormerPrimary names: [String]) { isReady = Dictionary(names.map { ($0, true) }) { first, _ in first } }
+
+    /// `timeline` must be set before the server receives WAL of another primary.
+    package var lacksTimeline: Bool { timeline == nil && isReady.values.contains(true) }
+
     /// The copies that must not survive a promotion. That is all of them once WAL of a later timeline is here: its primary may have
     /// vacuumed catalog rows that they need before this replica's feedback reached it, which PostgreSQL 14 and 15 do not notice.
     package func unready(walTimeline: UInt32) -> [String] {

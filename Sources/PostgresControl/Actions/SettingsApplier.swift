@@ -26,6 +26,8 @@ actor SettingsApplier: ServerComponent {
         if let upstream = settings.upstream {
             let keepsCopies: Bool = settings.carriesSlots == true && !upstream.isOutside
             try await slotCopies.deleteSlotsAfterDemotion(keepsCopies: keepsCopies, version: try version())
+        } else {
+            try await slotCopies.recordSlotsOfFormerPrimary()
         }
         let layout = try layout()
         try await adopter.learnStopped(layout, dataDirectory: input.dataDirectory)
@@ -91,6 +93,7 @@ actor SettingsApplier: ServerComponent {
     ///
     /// - Parameter lasting: The next thing that reads them is a start, perhaps after a power loss.
     func write(_ settings: ManagedSettings, lasting: Bool) async throws(BastionError) -> SettingsFile {
+        if settings.receivesWAL { try await slotCopies.recordTimeline() }
         var settings = settings
         if settings.carriesSlots == nil {
             settings.carriesSlots = SlotSettings.areCarried(by: try Files.read(input.settingsFile) ?? "")

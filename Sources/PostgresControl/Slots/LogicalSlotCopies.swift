@@ -216,6 +216,13 @@ actor LogicalSlotCopies {
         try DurableFiles.flushDirectory(input.dataDirectory + "/pg_replslot")
     }
 
+    /// A former primary without an upstream keeps its logical slots. They become copies if another node is promoted.
+    func recordSlotsOfFormerPrimary() async throws(BastionError) {
+        let names = try SlotFile.all(in: input.dataDirectory).filter { $0.file?.isLogical == true }.map(\.name)
+        guard !names.isEmpty, let control = await reader.controlData(), !control.file.wasStandby else { return }
+        try updateLedger { $0 = SlotLedger(slotsOfFormerPrimary: names) }
+    }
+
     /// nil when there is no such logical slot. A slot that moves on meanwhile may leave its snapshot behind: then it is read again.
     private func read(_ name: String, _ session: SQLSession) async throws(BastionError) -> (SlotFile, snapshot: [UInt8]?)? {
         let path = "pg_replslot/\(name)/state"
@@ -241,6 +248,13 @@ actor LogicalSlotCopies {
     }
 
     // MARK: - Local state
+
+    /// Before the server receives WAL, so that a later timeline ends the readiness of a former primary's slots.
+    func recordTimeline() throws(BastionError) {
+        guard try loadLedger().lacksTimeline else { return }
+        let timeline = try newestWALTimeline()
+        try updateLedger { $0.timeline = timeline }
+    }
 
     /// Whether every segment from there to the last checkpoint is here; what follows is streamed.
     private func hasWAL(from start: LSN) async throws(BastionError) -> Bool {

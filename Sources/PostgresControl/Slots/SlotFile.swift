@@ -84,7 +84,9 @@ extension SlotFile {
     /// Of the slots in a stopped server's data directory.
     static func all(in dataDirectory: String) throws(BastionError) -> [(name: String, file: SlotFile?)] {
         let directory = dataDirectory + "/pg_replslot"
-        return try (Files.list(directory) ?? []).map { name throws(BastionError) in
+        // PostgreSQL ignores a stray file here.
+        let names = try (Files.list(directory) ?? []).filter { FileStatus(of: directory + "/" + $0)?.kind != .file }
+        return try names.map { name throws(BastionError) in
             (name, try Files.readBytes(directory + "/\(name)/state").flatMap { SlotFile($0) })
         }
     }

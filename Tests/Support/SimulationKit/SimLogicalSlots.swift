@@ -62,6 +62,12 @@ final class SimLogicalSlots {
 
     func clearLedger() { ledger = SlotLedger() }
 
+    func recordSlotsOfFormerPrimary() {
+        if !postgres.files.slots.isEmpty { ledger = SlotLedger(slotsOfFormerPrimary: postgres.files.slots.keys.sorted()) }
+    }
+
+    func recordTimeline() { if ledger.lacksTimeline { ledger.timeline = postgres.files.timeline } }
+
     func synchronize(with primary: SimPostgres, feedbackSlot: String, replayed: UInt64) -> [SlotCopy] {
         var input = LogicalSlotPlan.Input(
             primary: primary.files.slotRows, replica: postgres.files.slotRows, replayed: LSN(replayed),

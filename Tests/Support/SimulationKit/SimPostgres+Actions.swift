@@ -62,6 +62,8 @@ extension SimPostgres {
         case .prepareStandby(let settings):
             guard server == nil, files.isPresent else { return failed("the server runs") }
             if settings.upstream != nil, !files.wasStandby { logicalSlots.deleteSlotsAfterDemotion(keepsCopies: settings.carriesSlots == true) }
+            if settings.upstream == nil, !files.wasStandby { logicalSlots.recordSlotsOfFormerPrimary() }
+            if settings.receivesWAL { logicalSlots.recordTimeline() }
             files.settings = settings
             files.hasStandbySignal = true
         case .prepareInPlaceStart(let settings):
@@ -70,6 +72,7 @@ extension SimPostgres {
             files.hasStandbySignal = false
         case .applySettings(let settings), .proveSynchronousWait(let settings):
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
+            if settings.receivesWAL { logicalSlots.recordTimeline() }
             takeSettings(settings)
         case .carrySlots(let endpoint, let feedbackSlot):
             guard let server, server.acceptsSessions, let source = source(endpoint), source.server?.phase == .primary else {
