@@ -91,13 +91,6 @@ def test_shipped_runbooks(program, words):
 @pytest.mark.simulation
 @pytest.mark.alone
 @pytest.mark.timeout(4 * 3600)
-@pytest.mark.parametrize("target", ["simulate", "mutations"])
-def test_simulator(target):
-    execute("make", target)
-
-
-@pytest.mark.simulation
-@pytest.mark.alone
-@pytest.mark.timeout(4 * 3600)
-def test_simulator_with_sites():
-    execute("make", "simulate", "SITES=1", "SEEDS=10000")
+@pytest.mark.parametrize("arguments", ["simulate", "simulate SITES=1 SEEDS=10000", "mutations"])
+def test_simulator(arguments):
+    execute("make", *arguments.split())
