@@ -198,11 +198,18 @@ class Lab:
         for node in nodes:
             self.configure(node, join=None if node is nodes[0] else nodes[0], settings=settings)
             node.run("systemctl enable --now pgbastion")
+        self.wait_for_replication_tls(nodes)
         self.wait_healthy(nodes)
         self.expect_no_failover(nodes)
         if self.has_workstation:
             self.workstation.add_context(nodes)
         return nodes
+
+    def wait_for_replication_tls(self, nodes: list[Machine]) -> None:
+        """The replicas of a new cluster reconnect once, when they begin to require TLS, and are not healthy meanwhile."""
+        query = """SELECT NOT pg_is_in_recovery() OR EXISTS (
+            SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND conninfo LIKE '%channel_binding=require%')"""
+        wait("every replica requires TLS", 180, lambda: all(node.sql(query) == "t" for node in nodes), interval=0.5)
 
     def expect_no_failover(self, nodes: list[Machine]) -> None:
         """For a cluster that has met no fault yet."""

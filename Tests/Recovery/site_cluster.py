@@ -30,6 +30,7 @@ class SiteCluster:
             if node is self.witness:
                 node.path(CONFIGURATION).write_text(re.sub(r"(?m)^postgresql:.*\n(?: .*\n)*", "", node.read(CONFIGURATION)))
             node.run("systemctl enable --now pgbastion")
+        self.lab.wait_for_replication_tls(self.data_nodes)
         self.wait_healthy()
         self.lab.expect_no_failover(self.nodes)
         self.lab.write()
