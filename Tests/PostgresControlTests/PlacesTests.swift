@@ -105,6 +105,38 @@ struct PlacesTests {
         }
     }
 
+    @Test func `an unwritten lock file is deleted unless a server runs in the data directory`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                let data = node.input.dataDirectory
+                let locks = [data + "/postmaster.pid", "\(node.server.socketDirectory)/.s.PGSQL.\(node.server.port).lock"]
+                for contents in ["", String(repeating: "\0", count: 90)] {
+                    for path in locks { try DurableFiles.write(contents, to: path) }
+                    try PostmasterLock.disownOrDeleteStale(dataDirectory: data, socketLocks: [locks[1]])
+                    #expect(locks.allSatisfy { access($0, F_OK) == 0 })
+
+                    node.server.kill()
+                    let directory = try #require(FileStatus(of: data))
+                    let haveExited = await Eventually.holds {
+                        !HostProcess.all.contains { $0.workingDirectoryStatus?.isSameFile(as: directory) == true }
+                    }
+                    try #require(haveExited)
+                    for path in locks { try DurableFiles.write(contents, to: path) }
+                    try await node.perform(.prepareStandby(node.settings()))
+                    try await node.start()
+                    #expect(DataDirectory.hasPostmaster(data))
+                }
+            }
+        }
+    }
+
+    @Test func `each socket directory has a lock file`() {
+        let locks = PostmasterLock.socketLocks(directories: "/run/a, \"/b c\",@abstract", port: 5434)
+        #expect(locks == ["/run/a/.s.PGSQL.5434.lock", "/b c/.s.PGSQL.5434.lock"])
+    }
+
     @Test func `a line of the log is no value`() async throws {
         let runner = ProgramRunner(binDirectory: "/bin")
         let result = try await runner.run("sh", ["-c", "echo answer; echo 'LOG:  skipping missing file' >&2"], within: .seconds(10))

@@ -90,9 +90,10 @@ package final class PostgresServer: Sendable {
     package func postmasterCommand(asStandby: Bool) async throws(BastionError) -> PostmasterCommand {
         try DurableFiles.makeDirectory(input.socketDirectory, mode: 0o755)
         input.starts.begin(input: input)
-        try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
-        try PostmasterLock.disown("\(input.socketDirectory)/.s.PGSQL.\(input.port).lock", in: nil)
-        return try await worker.parameters.recordedCommand(asStandby: asStandby)
+        let command = try await worker.parameters.recordedCommand(asStandby: asStandby)
+        let socketLocks = PostmasterLock.socketLocks(directories: command.value(of: "unix_socket_directories") ?? "", port: input.port)
+        try PostmasterLock.disownOrDeleteStale(dataDirectory: input.dataDirectory, socketLocks: socketLocks)
+        return command
     }
 
     /// The postmaster has ended, and nobody asked it to.

@@ -121,7 +121,7 @@ actor Rewinder: ServerComponent {
         reporter.read("recovering the data directory")
         // Single-user mode refuses to run with this file. Every start writes it again (AG14).
         try DurableFiles.remove(input.standbySignal)
-        try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
+        try PostmasterLock.disownOrDeleteStale(dataDirectory: input.dataDirectory)
         // Safety: with fsync, unlike `pg_rewind`, because the recovered data may yet be promoted.
         let arguments = ["--single"] + (try await parameters.command(asStandby: true)).arguments + ["template1"]
         let result = try await programs.run("postgres", arguments)

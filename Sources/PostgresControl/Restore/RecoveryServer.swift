@@ -28,7 +28,7 @@ struct RecoveryServer: Sendable {
         _ settings: RecoverySettings, control: ControlData, promotes: Bool
     ) async throws(BastionError) -> (end: End?, log: ProgramResult) {
         if promotes { try DurableFiles.remove(input.standbySignal) } else { try DurableFiles.update("", at: input.standbySignal) }
-        try PostmasterLock.disown(input.dataDirectory + "/postmaster.pid", in: input.dataDirectory)
+        try PostmasterLock.disownOrDeleteStale(dataDirectory: input.dataDirectory)
         try archive.deleteRequestLog()
         let arguments = try arguments(settings, control: control, promotes: promotes)
         let hasExited = LiveValue(false)

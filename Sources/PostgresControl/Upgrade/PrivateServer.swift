@@ -18,6 +18,10 @@ struct PrivateServer: Sendable {
 
     static func port(beside input: PostgresSettingsInput) -> Int { input.port == 50432 ? 50433 : 50432 }
 
+    static func socketLocks(beside input: PostgresSettingsInput) -> [String] {
+        PostmasterLock.socketLocks(directories: input.socketDirectory, port: port(beside: input))
+    }
+
     /// For `pg_ctl` and `pg_upgrade`, which pass them through one and two shells.
     static func options(settings: [String]) throws(BastionError) -> String {
         if let unsafe: String = settings.first(where: { $0.utf8.contains(where: "'\"`$\\".utf8.contains) }) {
@@ -46,6 +50,7 @@ struct PrivateServer: Sendable {
     private func start() async throws(BastionError) {
         let log: String = input.upgradeDirectory + "/server.log"
         try DurableFiles.remove(log, flushes: false)
+        try PostmasterLock.disownOrDeleteStale(dataDirectory: directory, socketLocks: Self.socketLocks(beside: input))
         let own: [String] = [
             "listen_addresses=", "port=\(Self.port(beside: input))", "unix_socket_directories=" + input.socketDirectory,
             "unix_socket_permissions=0700", "unix_socket_group=",

@@ -130,6 +130,7 @@ struct UpgradePrograms: Sendable {
             "-s", input.socketDirectory, "-p", port, "-P", port, "--jobs=\(Self.jobs)", "--no-sync",
             "-o", try PrivateServer.options(settings: oldSettings(directory: old)), "-O", try PrivateServer.options(settings: newSettings),
         ]
+        try PostmasterLock.disownOrDeleteStale(dataDirectory: old, socketLocks: PrivateServer.socketLocks(beside: input))
         let result: ProgramResult = try await runner.run("pg_upgrade", arguments, within: timeout)
         let reports: [(name: String, lines: [String])] = try reports(in: new + "/pg_upgrade_output.d")
         let log: String = input.upgradeDirectory + "/pg_upgrade.log"
