@@ -17,6 +17,8 @@ from .machine import Machine
 PINGS = 20
 # What the wire and the two kernels may add to the median round trip.
 ROUND_TRIP_EXCESS_MS = 10
+# `wirefilter` truncates its clock to milliseconds, so a frame can leave early.
+ROUND_TRIP_SHORTFALL_MS = 1
 
 
 class SiteMachine(Machine):
@@ -105,12 +107,13 @@ class Network:
         """Between the sites; within each there is no delay."""
         pairs = [(self.machines(left)[0], self.machines(right)[0], round_trip_ms) for left, right in self.wires]
         pairs += [(*machines[:2], 0) for machines in map(self.machines, self.bridges) if len(machines) > 1]
-        for source, target, least in pairs:
+        for source, target, expected in pairs:
             times = round_trips_ms(source, target)
             expect(times, f"{source.name} does not reach {target.name}")
             median = statistics.median(times)
             self.lab.log(f"round trip from {source.name} to {target.name}: {median:.1f} ms")
-            expect(least <= median <= least + ROUND_TRIP_EXCESS_MS, f"{source.name} to {target.name}: {median} ms instead of {least} ms")
+            is_in_range = -ROUND_TRIP_SHORTFALL_MS <= median - expected <= ROUND_TRIP_EXCESS_MS
+            expect(is_in_range, f"{source.name} to {target.name}: {median} ms instead of {expected} ms")
 
     @contextmanager
     def cut(self, source: str, target: str, both_ways: bool = True):
