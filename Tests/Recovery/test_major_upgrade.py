@@ -242,6 +242,9 @@ def test_pgbackrest(lab):
     node2.run("pgbastion peer remove node1 --yes --confirm main")
     node1.destroy()
     lab.wait_healthy([node2])
+    # If node1 was still streaming, its slot stays active until the connection times out.
+    wait("node1's slot is dropped", 180, lambda: node2.sql("SELECT count(*) FROM pg_replication_slots") == "0")
+    wait("the checks pass", 30, lambda: node2.run("pgbastion postgres upgrade --to 15 --keep-none --dry-run").status == 0)
     node2.run("pgbastion postgres upgrade --to 15 --keep-none --confirm main")
     lab.follow(PAGE, "Finalize", on=node2)
     site.verify(15, [node2])
