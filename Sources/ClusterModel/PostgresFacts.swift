@@ -211,6 +211,9 @@ package struct ServerFacts: Sendable, Codable, Hashable {
     package var applyDelay: String?
     /// Replica that does not stream: replay waits for the delay, a pause or a session, not for WAL. nil otherwise.
     package var isReplayHeld: Bool?
+    /// Replica: the newest timeline in its `pg_wal`, if it has not reached that one and knows an older branch that leads elsewhere.
+    /// A running server that has made that branch its recovery target never leaves it. nil otherwise.
+    package var blockedTimeline: TimelineID?
 
     package init(versionNumber: Int, systemIdentifier: UInt64, isInRecovery: Bool, timeline: TimelineID) {
         self.versionNumber = versionNumber

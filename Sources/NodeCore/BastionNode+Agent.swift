@@ -75,6 +75,11 @@ extension BastionNode {
         case .startInPlace(let token): if actions.admit(step, now: now) { effects.append(.startInPlace(token)) }
         case .adopt(let role): if actions.admit(step, now: now) { effects.append(.adopt(role)) }
         case .order(let order): if actions.admit(step, now: now) { effects.append(.orderGuard(order)) }
+        case .stopForTimeline(let timeline):
+            guard actions.admit(step, now: now) else { return }
+            effects.log(
+                .warning, "agent.restart_for_timeline", "restarting the replica: it cannot switch to timeline \(timeline) while it runs")
+            effects.append(.orderGuard(.stop(budgetMilliseconds: 3000)))
         case .persistPledge(let ballot): effects.append(.persistPledge(ballot))
         case .answerPledge(var pledge):
             guard actions.admit(step, now: now) else { return }

@@ -83,6 +83,8 @@ package enum AgentStep: Sendable, Hashable {
     /// The server that runs in the data directory was started by somebody else; the guard takes it over.
     case adopt(AdoptionRequest.Role)
     case order(GuardOrder)
+    /// Stop the replica, so that its next start takes this timeline as the recovery target (AG18).
+    case stopForTimeline(TimelineID)
     /// Tell the leader that the lease is given up (LE10); repeated until the state shows it.
     case release(FencingToken, GuardIncarnation, ReleaseEvidence)
     /// Make a pledge durable before it is answered (SE3).

@@ -40,6 +40,7 @@ struct AgentMemory: Sendable {
     private(set) var restoreError: String?
     var notStreamingSince: ClockStamp?
     var watch = FollowWatch()
+    private(set) var blockedTimeline: BlockedTimelineTracker = BlockedTimelineTracker()
     var cascade = CascadeWatch()
     var upgrade: UpgradeMemory = UpgradeMemory()
     /// When sessions that hold up replay are looked for again.
@@ -86,6 +87,7 @@ struct AgentMemory: Sendable {
         }
         notStreamingSince = runs && !streams ? notStreamingSince ?? c.now : nil
         watch.observe(c)
+        blockedTimeline.observe(server: c.server, isStopped: c.isStopped, now: c.now)
         upstream.observe(c)
         delayed.observe(server: c.server, now: c.now)
         // The facts may be older than a job that is changing the settings.

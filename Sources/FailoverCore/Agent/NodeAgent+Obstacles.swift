@@ -12,6 +12,14 @@ extension NodeAgent {
         return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]
     }
 
+    /// AG18: the restart of a replica that waits for the timeline of an abandoned promotion; nil if it needs none.
+    func restartForBlockedTimeline(server: ServerFacts, context c: AgentContext) -> [AgentStep]? {
+        guard c.state.paused == nil, server.receiver?.status != "streaming", !server.isReplayPaused,
+            !memory.delayed.hasPendingWAL(now: c.now), let timeline = memory.blockedTimeline.timelineNeedingRestart(now: c.now)
+        else { return nil }
+        return [.stopForTimeline(timeline), .watchClosely]
+    }
+
     /// Why a running replica can never stream again: the primary has removed the WAL that comes next.
     func missingWAL(_ primary: PrimaryRecord, _ c: AgentContext) -> String? {
         guard !memory.delayed.hasPendingWAL(now: c.now) else { return nil }

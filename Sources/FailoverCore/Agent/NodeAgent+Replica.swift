@@ -91,6 +91,7 @@ extension NodeAgent {
             memory.completedJobDiverged = c.facts?.unfinishedJob != nil
             return [.order(.stop(budgetMilliseconds: 3000))]
         }
+        if let restart = restartForBlockedTimeline(server: server, context: c) { return restart }
         if c.usesArchiveOnly { return followArchive(server: server, primary: primary, c) }
         if !streams, c.state.paused == nil, let why = missingWAL(primary, c), memory.watch.mayCopy(c.now) {
             if c.restoresWAL, memory.watch.asksArchive(c.now) { return [.watchClosely] }

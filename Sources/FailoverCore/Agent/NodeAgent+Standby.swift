@@ -60,6 +60,7 @@ extension NodeAgent {
             return [.act(.applySettings(wanted)), .watchClosely]
         }
         if streams, c.facts?.unfinishedJob != nil, memory.backgroundJob == nil { return [.act(.finishRejoin)] }
+        if c.state.operation == nil, let restart = restartForBlockedTimeline(server: server, context: c) { return restart }
         // No clone has created the slot of a demoted cluster.
         if !streams, c.state.isDemoted, wanted.upstream?.isOutside == true, memory.backgroundJob == nil,
             let upstream = c.state.standby?.upstream, upstream.slot != nil,

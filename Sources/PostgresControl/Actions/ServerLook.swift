@@ -46,7 +46,8 @@ actor ServerLook {
         facts.server?.commitsWaiting = server.synchronousStandbyNames.isEmpty ? commitsWaiting : nil
     }
 
-    /// Without a delay, not asked in the first seconds without a stream, so that a failover does not wait for the answer.
+    /// Without a delay or a blocked timeline, not asked in the first seconds without a stream, so that a failover does not wait for
+    /// the answer.
     private func isReplayHeld(server: ServerFacts?) async -> Bool {
         guard let server, server.isInRecovery, server.receiver?.status != "streaming" else {
             (notStreamingSince, replayHold) = (nil, nil)
@@ -55,7 +56,7 @@ actor ServerLook {
         let now: ContinuousClock.Instant = .now
         let since: ContinuousClock.Instant = notStreamingSince ?? now
         notStreamingSince = since
-        guard server.applyDelay != nil || now - since >= .seconds(10) else { return false }
+        guard server.applyDelay != nil || server.blockedTimeline != nil || now - since >= .seconds(10) else { return false }
         if let replayHold, now - replayHold.checkedAt < .seconds(1) { return replayHold.isHeld }
         let question: String = """
             SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin')

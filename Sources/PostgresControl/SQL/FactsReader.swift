@@ -210,8 +210,9 @@ actor FactsReader {
             let reached = max(
                 server.receiver?.timeline ?? TimelineID(0), answer.control.timeline,
                 answer.control.minimumRecoveryTimeline)
-            server.timeline = try TimelineLookup(directory: input.walDirectory, segmentBytes: answer.segmentBytes)
-                .timeline(at: position, reached: reached)
+            let lookup = try TimelineLookup(directory: input.walDirectory, segmentBytes: answer.segmentBytes)
+            server.timeline = try lookup.timeline(at: position, reached: reached)
+            server.blockedTimeline = try lookup.blockedTimeline(after: server.timeline)
         }
         server.history = try history(of: server.timeline)
         return server

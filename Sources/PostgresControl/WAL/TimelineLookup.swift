@@ -5,12 +5,14 @@ import Host
 struct TimelineLookup: Sendable {
     let directory: String
     let segments: [WALSegment]
+    /// The timelines with a history file.
+    private let histories: [TimelineID]
 
     init(directory: String, segmentBytes: UInt64) throws(BastionError) {
         self.directory = directory
-        segments = try (Files.list(directory) ?? []).compactMap {
-            WALSegment(name: $0, segmentBytes: segmentBytes)
-        }
+        let names = try Files.list(directory) ?? []
+        segments = names.compactMap { WALSegment(name: $0, segmentBytes: segmentBytes) }
+        histories = names.compactMap(TimelineHistoryFile.timeline(ofFile:))
     }
 
     /// The timeline of a replica that has everything up to `position`, given one it has certainly reached.
@@ -30,6 +32,19 @@ struct TimelineLookup: Sendable {
             best = parent.timeline
         }
         return best
+    }
+
+    /// The newest timeline above `reached`, if another one between the two is not among its ancestors. Only descendants of `reached`
+    /// count, which excludes reservations.
+    func blockedTimeline(after reached: TimelineID) throws(BastionError) -> TimelineID? {
+        var newest: (timeline: TimelineID, ancestors: [TimelineID])?
+        for candidate in histories.filter({ $0 > reached }).sorted(by: >) {
+            let ancestors = try TimelineHistoryFile.read(candidate, in: directory).map(\.timeline)
+            guard ancestors.contains(reached) else { continue }
+            if let newest, !newest.ancestors.contains(candidate) { return newest.timeline }
+            newest = newest ?? (candidate, ancestors)
+        }
+        return nil
     }
 
     /// The end of the last existing segment of `timeline`; nil when it has none.
