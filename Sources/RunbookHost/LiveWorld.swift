@@ -313,7 +313,9 @@ final class LiveWorld: RunWorld {
         }
         heartbeat?.cancel()
         guard fencing != nil else { return }
-        _ = await invoke("run.release", .record([("run_id", .string(runID))]), context: nil, timeout: .seconds(10))
+        if case .failure = await invoke("run.release", .record([("run_id", .string(runID))]), context: nil, timeout: .seconds(10)) {
+            means.console.note(EndedRunCleanup.releaseWarning(runID: runID))
+        }
         fencing = nil
     }
 

@@ -7,6 +7,8 @@ struct RunLocator {
     package struct Found {
         let folder: RunFolder
         let journal: Journal
+        /// The runs and locks of the cluster; nil if it did not answer.
+        let cluster: RunListOperation.Output?
         /// The text of the cluster's journal, if that is newer than this machine's. `RunFolder.replaceJournal` adopts it.
         var clusterText: String?
     }
@@ -30,7 +32,7 @@ struct RunLocator {
                 throw stillRunning(runID: runID, holder: lock.holder)
             }
             let locked: RunFolder = if let folder { folder } else { try RunFolder(root: root, run: runID) }
-            return Found(folder: locked, journal: shared.journal, clusterText: shared.text)
+            return Found(folder: locked, journal: shared.journal, cluster: cluster, clusterText: shared.text)
         }
         guard let folder, let local else { throw notFound(runID: runID, summary: summary) }
         if let summary, hasEndedElsewhere(summary: summary, local: local) {
@@ -39,7 +41,7 @@ struct RunLocator {
                 detail: "It was finished by \(summary.user).",
                 hint: "see `pgbastion runbook status \(runID)`")
         }
-        return Found(folder: folder, journal: local)
+        return Found(folder: folder, journal: local, cluster: cluster)
     }
 
     /// nil without a working cluster, or from a daemon of an older version: then only the local journal counts.

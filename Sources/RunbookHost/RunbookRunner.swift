@@ -74,7 +74,8 @@ package struct RunbookRunner: Sendable {
     ) async throws(BastionError) -> RunPlan {
         let given = Self.withAbsolutePaths(given, runbook: runbook.runbook)
         if let recorded {
-            return try await RunPlan.make(try order(runbook, runID: "plan", given: given, state: recorded), state: recorded, withTimes: withTimes)
+            return try await RunPlan.make(
+                try order(runbook, runID: "plan", given: given, state: recorded), state: recorded, withTimes: withTimes)
         }
         let (access, state) = try await RunAccess.starting(runbook.runbook, given: given, runner: self)
         var order = try order(runbook, runID: "plan", given: given, state: state)
@@ -165,7 +166,9 @@ package struct RunbookRunner: Sendable {
     // MARK: Going on
 
     package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
-        let found = try await locator(runID: runID).find(runID: runID)
+        let locator = try self.locator(runID: runID)
+        let found = try await locator.find(runID: runID)
+        await EndedRunCleanup(daemon: locator.daemon, note: console.note).releaseLock(journal: found.journal, cluster: found.cluster)
         var order = try RunContinuation(journal: found.journal)
             .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
         order.allowsExec = allowsExec
@@ -269,11 +272,9 @@ package struct RunbookRunner: Sendable {
             do throws(BastionError) { journal = try RunFolder.journal(root, run) } catch { continue }
             let memory = RunMemory(journal)
             var summary = RunSummary(
-                id: run, runbook: memory.runbook, sha256: memory.sha256, status: journal.status?.rawValue ?? RunStatus.interrupted.rawValue,
-                user: memory.user, startedAt: memory.startedAt)
+                id: run, runbook: memory.runbook, sha256: memory.sha256, status: "", user: memory.user, startedAt: memory.startedAt)
             summary.steps = memory.stepSummaries
-            summary.exitStatus = journal.lines.last?["exit"]?.integer.flatMap { Int32(exactly: $0) }
-            summary.message = journal.lines.last?["message"]?.string ?? ""
+            summary.takeOutcome(from: journal)
             known[run] = summary
         }
         return known.values.sorted { ($1.startedAt, $1.id) < ($0.startedAt, $0.id) }

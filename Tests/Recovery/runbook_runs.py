@@ -32,6 +32,8 @@ for _ in $(seq 200); do
     command="resume $(basename $(dirname $journal))"
     echo "killed; continuing with: $command"
     status=$(tail -n 1 $journal | jq 'select(.kind == "ended") | .exit' 2>/dev/null)
+    # The run has ended, and may have been killed before it released its lock.
+    [ "$status" != 0 ] || eval "pgbastion runbook $command $options"
     [ -z "$status" ] || exit $status
 done
 exit 1
