@@ -27,6 +27,6 @@ steps:
     timeout: 30m
     undo: none
 postconditions:
-  - { id: replicas-have-it, that: { path: "nodes[role=replica]", every: { pending_restart: { equals: false } } } }
+  - { id: replicas-have-it, that: { path: "nodes[role=replica]", every: { pending_restart: { equals: false } }, allow_empty: true } }
   - { id: primary-has-it, that: { path: "nodes[role=primary]", every: { pending_restart: { equals: false } } } }
   - { id: healthy-after, check: cluster.healthy }

@@ -14,6 +14,11 @@ cases:
       final:
         - { path: "nodes[name=node1].pending_restart", equals: false }
         - { path: "nodes[name=node3].pending_restart", equals: false }
+  - name: a cluster without replicas
+    state: builtin:healthy-3
+    patch: [ { path: "nodes[name=node2]", remove: true }, { path: "nodes[name=node3]", remove: true } ]
+    params: { setting: "work_mem=8MB" }
+    expect: { status: succeeded, exit: 0 }
   - name: an unhealthy cluster is left alone
     state: builtin:healthy-3
     patch: [ { path: "nodes[name=node2].healthy", set: false } ]
