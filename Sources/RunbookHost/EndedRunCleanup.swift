@@ -2,28 +2,30 @@ import ClusterModel
 import Operations
 import Runbooks
 
-/// Completes a run whose process died after it had journaled its end, and before it had released its lock.
+/// Completes a run whose process died after it had journaled its end, and before it had told the cluster.
 struct EndedRunCleanup {
     let daemon: StateFetcher
     let note: @Sendable (String) -> Void
 
     /// Records the outcome in the cluster and releases the lock. A failure is only reported: an offline run continues without a quorum.
-    func releaseLock(journal: Journal, cluster: RunListOperation.Output?) async {
-        guard let status = journal.status, status.isFinal, let lock = cluster?.locks.first(where: { $0.runID == journal.runID }) else {
-            return
-        }
+    func complete(journal: Journal, cluster: RunListOperation.Output?) async {
+        guard let status = journal.status, status.isFinal, let runID = journal.runID, let cluster else { return }
+        let lock = cluster.locks.first { $0.runID == runID }
         // Safety: another process may have just taken the lock to retry the run or to roll it back.
-        if lock.live, status == .failed || status == .rollbackFailed { return }
-        do throws(BastionError) {
-            if var summary = cluster?.runs.first(where: { $0.id == lock.runID }) {
-                summary.takeOutcome(from: journal)
-                let text = String(decoding: try JSONText.encode(summary), as: UTF8.self)
-                _ = try await daemon.ask("run.record", .record([("summary", .string(text))]))
+        if lock?.live == true, status == .failed || status == .rollbackFailed { return }
+        // A runner records its outcome after the release, so the summary can be outdated without a lock.
+        if var summary = cluster.runs.first(where: { $0.id == runID && RunStatus(rawValue: $0.status)?.isFinal == false }) {
+            summary.takeOutcome(from: journal)
+            do throws(BastionError) { _ = try await daemon.ask("run.record", RunInputs.record(summary: summary)) } catch {
+                note("Warning: could not record the outcome of the run in the cluster: \(error.message)")
             }
-            _ = try await daemon.ask("run.release", .record([("run_id", .string(lock.runID))]))
+        }
+        guard lock != nil else { return }
+        do throws(BastionError) {
+            _ = try await daemon.ask("run.release", RunInputs.lock(runID: runID))
             note("released the lock that the run still held after its end")
         } catch {
-            note(Self.releaseWarning(runID: lock.runID))
+            note(Self.releaseWarning(runID: runID))
         }
     }
 
@@ -34,9 +36,21 @@ struct EndedRunCleanup {
 
 extension RunSummary {
     /// A journal without an end is that of an interrupted run.
-    mutating func takeOutcome(from journal: Journal) {
-        status = (journal.status ?? .interrupted).rawValue
-        exitStatus = journal.lines.last?["exit"]?.integer.flatMap { Int32(exactly: $0) }
-        message = journal.lines.last?["message"]?.string ?? ""
+    init(runID: String, journal: Journal) {
+        let memory = RunMemory(journal)
+        self.init(
+            id: runID, runbook: memory.runbook, sha256: memory.sha256, status: RunStatus.interrupted.rawValue, user: memory.user,
+            startedAt: memory.startedAt)
+        steps = memory.stepSummaries
+        takeOutcome(from: journal)
+    }
+
+    fileprivate mutating func takeOutcome(from journal: Journal) {
+        guard let outcome = journal.status, let end = journal.lines.last else { return }
+        status = outcome.rawValue
+        exitStatus = end["exit"]?.integer.flatMap { Int32(exactly: $0) }
+        message = end["message"]?.string ?? ""
+        step = end["step"]?.string ?? step
+        endedAt = end["at"]?.integer
     }
 }

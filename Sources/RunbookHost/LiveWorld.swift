@@ -291,7 +291,7 @@ final class LiveWorld: RunWorld {
             while !Task.isCancelled {
                 do {
                     try await Task.sleep(for: .seconds(10))
-                    let input = JSONValue.record([("run_id", .string(run))])
+                    let input = RunInputs.lock(runID: run)
                     var call = DaemonCall(operation: "run.beat", input: input, requestID: .random("\(run)-beat-"), timeout: .seconds(5))
                     call.runID = run
                     _ = try await connect(nil).invoke(call)
@@ -313,7 +313,7 @@ final class LiveWorld: RunWorld {
         }
         heartbeat?.cancel()
         guard fencing != nil else { return }
-        if case .failure = await invoke("run.release", .record([("run_id", .string(runID))]), context: nil, timeout: .seconds(10)) {
+        if case .failure = await invoke("run.release", RunInputs.lock(runID: runID), context: nil, timeout: .seconds(10)) {
             means.console.note(EndedRunCleanup.releaseWarning(runID: runID))
         }
         fencing = nil
@@ -368,8 +368,7 @@ final class LiveWorld: RunWorld {
         }
         copy.steps = Array(copy.steps.suffix(200))
         do throws(BastionError) {
-            let text = String(decoding: try JSONText.encode(copy), as: UTF8.self)
-            _ = await invoke("run.record", .record([("summary", .string(text))]), context: nil, timeout: .seconds(5))
+            _ = await invoke("run.record", try RunInputs.record(summary: copy), context: nil, timeout: .seconds(5))
         } catch {}
     }
 }

@@ -168,7 +168,7 @@ package struct RunbookRunner: Sendable {
     package func resume(_ runID: String, _ mode: RunOrder.Mode, allowsExec: Bool) async throws(BastionError) -> Finished {
         let locator = try self.locator(runID: runID)
         let found = try await locator.find(runID: runID)
-        await EndedRunCleanup(daemon: locator.daemon, note: console.note).releaseLock(journal: found.journal, cluster: found.cluster)
+        await EndedRunCleanup(daemon: locator.daemon, note: console.note).complete(journal: found.journal, cluster: found.cluster)
         var order = try RunContinuation(journal: found.journal)
             .order(mode: mode, library: library, user: user, host: RunbookRunner.hostName())
         order.allowsExec = allowsExec
@@ -270,12 +270,7 @@ package struct RunbookRunner: Sendable {
         for run in RunFolder.runs(root) where known[run] == nil {
             let journal: Journal
             do throws(BastionError) { journal = try RunFolder.journal(root, run) } catch { continue }
-            let memory = RunMemory(journal)
-            var summary = RunSummary(
-                id: run, runbook: memory.runbook, sha256: memory.sha256, status: "", user: memory.user, startedAt: memory.startedAt)
-            summary.steps = memory.stepSummaries
-            summary.takeOutcome(from: journal)
-            known[run] = summary
+            known[run] = RunSummary(runID: run, journal: journal)
         }
         return known.values.sorted { ($1.startedAt, $1.id) < ($0.startedAt, $0.id) }
     }
@@ -304,7 +299,7 @@ package struct RunbookRunner: Sendable {
                 detail: "Its last heartbeat was \(Int(lock["heartbeat_age_seconds"]?.decimal ?? 0)) s ago.",
                 hint: "stop it first, or pass --confirm \(runID)")
         }
-        return try await fetcher.ask("run.release", .record([("run_id", .string(runID))]))
+        return try await fetcher.ask("run.release", RunInputs.lock(runID: runID))
     }
 
     // MARK: Names

@@ -1,10 +1,10 @@
-"""A runner dies after it has journaled its end, and before it has released its lock."""
+"""A runner dies after it has journaled its end, and before it has told the cluster."""
 
 import json
 import re
 
 import pytest
-from Lab import expect
+from Lab import expect, wait
 from Lab.commands import run
 from Lab.loopback import LONG_LEASE
 from Lab.marks import loopback, short
@@ -12,27 +12,58 @@ from Lab.marks import loopback, short
 pytestmark = [loopback, pytest.mark.runbooks]
 
 
-@short
-def test_resume_releases_the_lock_of_an_ended_run(lab):
+def post(node, operation, **fields):
+    options = ("--fail", "--unix-socket", node.run / "api.sock", "--header", "Content-Type: application/json")
+    run("curl", *options, "--data", json.dumps(fields), f"http://localhost/v1/operations/{operation}")
+
+
+def finished_run(lab, setting):
     cluster = lab.cluster(extra=LONG_LEASE)
     node = cluster.nodes[0]
     cluster.start()
-    finished = node.pgbastion("runbook", "run", "change-setting", "-p", "setting=work_mem=8MB", "--yes")
-    run_id = re.search(r"run (\S+); its journal", finished.stderr)[1]
-
-    def post(operation, **fields):
-        options = ("--fail", "--unix-socket", node.run / "api.sock", "--header", "Content-Type: application/json")
-        run("curl", *options, "--data", json.dumps(fields), f"http://localhost/v1/operations/{operation}")
-
-    # What the cluster knew at that moment.
+    finished = node.pgbastion("runbook", "run", "change-setting", "-p", f"setting={setting}", "--yes", check=False)
     (summary,) = node.operation("run.list")["runs"]
-    post("run.lock", run_id=run_id, runbook="change-setting", holder=summary["user"])
-    post("run.record", summary=json.dumps(summary | {"status": "running", "exit_status": None}))
-    expect(node.pgbastion("pause", check=False).returncode == 8, "the cluster is not locked")
+    expect(summary["id"] == re.search(r"run (\S+); its journal", finished.stderr)[1], f"the cluster has {summary}")
+    return node, summary
 
-    resumed = node.pgbastion("runbook", "resume", run_id, check=False)
-    expect(resumed.returncode == 3 and "has ended: succeeded" in resumed.stderr, f"exit status {resumed.returncode}: {resumed.stderr}")
-    expect("released the lock" in resumed.stderr, f"the release is not reported: {resumed.stderr}")
+
+def forget_the_end(node, summary, is_locked, **changes):
+    """Restores what the cluster knew when the runner died."""
+    if is_locked:
+        post(node, "run.lock", run_id=summary["id"], runbook=summary["runbook"], holder=summary["user"])
+    unfinished = {"status": "running", "exit_status": None, "ended_at": None, "message": ""}
+    post(node, "run.record", summary=json.dumps(summary | unfinished | changes))
+
+
+def expect_completed(node, summary):
     listed = node.operation("run.list")
-    expect(listed["locks"] == [] and listed["runs"] == [summary], f"the cluster has {listed}")
+    (recorded,) = listed["runs"]
+    expect(listed["locks"] == [] and recorded | {"ended_at": 0} == summary | {"ended_at": 0}, f"the cluster has {listed}, not {summary}")
+    # The journal's end precedes the release of the lock.
+    expect(summary["started_at"] < recorded["ended_at"] <= summary["ended_at"], f"the end time of {recorded} is wrong")
+
+
+@short
+def test_resume_completes_an_ended_run(lab):
+    node, summary = finished_run(lab, "work_mem=8MB")
+    for is_locked in (True, False):
+        forget_the_end(node, summary, is_locked)
+        if is_locked:
+            expect(node.pgbastion("pause", check=False).returncode == 8, "the cluster is not locked")
+        resumed = node.pgbastion("runbook", "resume", summary["id"], check=False)
+        expect(resumed.returncode == 3 and "has ended: succeeded" in resumed.stderr, f"exit status {resumed.returncode}: {resumed.stderr}")
+        expect(("released the lock" in resumed.stderr) == is_locked, f"wrong report of the release: {resumed.stderr}")
+        expect_completed(node, summary)
     node.pgbastion("pause")
+
+
+def test_lock_of_a_failed_run_is_kept_while_it_is_live(lab):
+    node, summary = finished_run(lab, "work_mem=plenty")
+    expect((summary["status"], summary["step"]) == ("failed", "set"), f"the run ended as {summary}")
+    forget_the_end(node, summary, is_locked=True, step=None)
+    resumed = node.pgbastion("runbook", "resume", summary["id"], check=False)
+    expect(resumed.returncode == 3 and "released the lock" not in resumed.stderr, f"exit status {resumed.returncode}: {resumed.stderr}")
+    wait("the lock is orphaned", 60, lambda: [lock["live"] for lock in node.operation("run.list")["locks"]] == [False], interval=1)
+    resumed = node.pgbastion("runbook", "resume", summary["id"], check=False)
+    expect(resumed.returncode == 3 and "released the lock" in resumed.stderr, f"exit status {resumed.returncode}: {resumed.stderr}")
+    expect_completed(node, summary)

@@ -1,0 +1,13 @@
+import ClusterModel
+import Operations
+
+/// The inputs of the operations that maintain a run's lock and summary in the cluster.
+enum RunInputs {
+    /// For `run.beat` and `run.release`.
+    static func lock(runID: String) -> JSONValue { .record([("run_id", .string(runID))]) }
+
+    /// For `run.record`.
+    static func record(summary: RunSummary) throws(BastionError) -> JSONValue {
+        .record([("summary", .string(String(decoding: try JSONText.encode(summary), as: UTF8.self)))])
+    }
+}
