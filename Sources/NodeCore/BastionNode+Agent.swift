@@ -77,8 +77,7 @@ extension BastionNode {
         case .order(let order): if actions.admit(step, now: now) { effects.append(.orderGuard(order)) }
         case .stopForTimeline(let timeline):
             guard actions.admit(step, now: now) else { return }
-            effects.log(
-                .warning, "agent.restart_for_timeline", "restarting the replica: it cannot switch to timeline \(timeline) while it runs")
+            if actions.noteStop(forTimeline: timeline) { AgentEvents.logRestart(forTimeline: timeline, effects: &effects) }
             effects.append(.orderGuard(.stop(budgetMilliseconds: 3000)))
         case .persistPledge(let ballot): effects.append(.persistPledge(ballot))
         case .answerPledge(var pledge):

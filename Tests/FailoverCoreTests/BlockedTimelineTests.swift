@@ -42,18 +42,31 @@ import Testing
         #expect((1...100).contains { _ in bench.evaluate().contains(.stopForTimeline(TimelineID(5))) })
     }
 
+    @Test func `AG18 a replica that only reads the archive is restarted too`() {
+        let bench = blockedReplica()
+        var tags = NodeTagValues()
+        tags.nostream = true
+        bench.context.state.nodes[name("c")]?.tags = NodeTags(file: tags, ordered: nil)
+        bench.context.facts?.restoresWAL = true
+        bench.context.facts?.server?.primaryConninfoHost = nil
+        bench.context.facts?.server?.primaryConninfoPort = nil
+        bench.turn()
+        #expect(firstRestart(bench: bench) != nil)
+    }
+
     @Test func `AG18 it keeps running while replay advances`() {
         let bench = blockedReplica()
         #expect(firstRestart(bench: bench) { bench.context.facts?.server?.replayedLSN = LSN(UInt64($0)) } == nil)
     }
 
-    @Test(arguments: ["streams", "replay is held", "replay is paused", "has switched"])
+    @Test(arguments: ["streams", "replay is held", "replay is paused", "cluster is paused", "has switched"])
     func `AG18 it keeps running if something else explains the wait`(reason: String) {
         let bench = blockedReplica()
         switch reason {
         case "streams": bench.context.facts?.server?.receiver = ReceiverFacts(status: "streaming")
         case "replay is held": bench.context.facts?.server?.isReplayHeld = true
         case "replay is paused": bench.context.facts?.server?.isReplayPaused = true
+        case "cluster is paused": bench.context.state.paused = pause("p")
         default: bench.context.facts?.server?.blockedTimeline = nil
         }
         #expect(firstRestart(bench: bench) == nil)

@@ -54,7 +54,7 @@ def test_replica_follows_the_next_primary(lab, version):
     expect_commit_on_every_node(cluster)
     expect(cluster.primary() is node1, "node1 is not the primary")
     log = node3.log.read_text()
-    expect("agent.restart_for_timeline" in log, "node3 does not say why it was restarted")
+    expect(log.count("agent.restart_for_timeline") == 1, "node3 does not say once why it was restarted")
     expect(log.count("agent.clone") == 1 and "agent.rewind" not in log, "the data of node3 was replaced")
 
 

@@ -10,6 +10,7 @@ struct ActionTracker: Sendable {
     private var running: [UInt64: PostgresAction] = [:]
     private var evaluatedAt: ClockStamp?
     private var recentSteps: [(step: AgentStep, at: ClockStamp)] = []
+    private var lastStopTimeline: TimelineID?
 
     var isIdle: Bool { running.isEmpty }
 
@@ -34,5 +35,11 @@ struct ActionTracker: Sendable {
         guard !recentSteps.contains(where: { $0.step == step }) else { return false }
         recentSteps.append((step, now))
         return true
+    }
+
+    /// - Returns: Whether this is the first order for that timeline. The agent repeats it until the server has stopped.
+    mutating func noteStop(forTimeline timeline: TimelineID) -> Bool {
+        defer { lastStopTimeline = timeline }
+        return lastStopTimeline != timeline
     }
 }

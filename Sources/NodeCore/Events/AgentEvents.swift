@@ -32,6 +32,11 @@ enum AgentEvents {
         }
     }
 
+    static func logRestart(forTimeline timeline: TimelineID, effects: inout [NodeEffect]) {
+        effects.log(
+            .warning, "agent.restart_for_timeline", "restarting the replica: it cannot switch to timeline \(timeline) while it runs")
+    }
+
     static func logOutcome(of action: PostgresAction, outcome: PostgresOutcome, effects: inout [NodeEffect]) {
         if case .recovered(let point) = outcome { effects.log(.info, "agent.recovered", point.summary) }
         guard case .failed(let error) = outcome else { return }
