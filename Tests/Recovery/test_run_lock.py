@@ -17,11 +17,11 @@ def post(node, operation, **fields):
     run("curl", *options, "--data", json.dumps(fields), f"http://localhost/v1/operations/{operation}")
 
 
-def finished_run(lab, setting):
+def finished_run(lab, setting, check=True):
     cluster = lab.cluster(extra=LONG_LEASE)
     node = cluster.nodes[0]
     cluster.start()
-    finished = node.pgbastion("runbook", "run", "change-setting", "-p", f"setting={setting}", "--yes", check=False)
+    finished = node.pgbastion("runbook", "run", "change-setting", "-p", f"setting={setting}", "--yes", check=check)
     (summary,) = node.operation("run.list")["runs"]
     expect(summary["id"] == re.search(r"run (\S+); its journal", finished.stderr)[1], f"the cluster has {summary}")
     return node, summary
@@ -58,7 +58,7 @@ def test_resume_completes_an_ended_run(lab):
 
 
 def test_lock_of_a_failed_run_is_kept_while_it_is_live(lab):
-    node, summary = finished_run(lab, "work_mem=plenty")
+    node, summary = finished_run(lab, "work_mem=plenty", check=False)
     expect((summary["status"], summary["step"]) == ("failed", "set"), f"the run ended as {summary}")
     forget_the_end(node, summary, is_locked=True, step=None)
     resumed = node.pgbastion("runbook", "resume", summary["id"], check=False)
