@@ -67,3 +67,15 @@ def test_lock_of_a_failed_run_is_kept_while_it_is_live(lab):
     resumed = node.pgbastion("runbook", "resume", summary["id"], check=False)
     expect(resumed.returncode == 3 and "released the lock" in resumed.stderr, f"exit status {resumed.returncode}: {resumed.stderr}")
     expect_completed(node, summary)
+
+
+def test_journal_gives_the_outcome_without_a_daemon(lab):
+    node, summary = finished_run(lab, "work_mem=plenty", check=False)
+    expect((summary["status"], summary["step"]) == ("failed", "set"), f"the run ended as {summary}")
+    node.stop_daemon()
+    (listed,) = json.loads(node.pgbastion("runbook", "history", "-o", "json").stdout)["data"]["runs"]
+    shown = json.loads(node.pgbastion("runbook", "status", summary["id"], "-o", "json").stdout)["data"]["run"]
+    expect(shown == listed, f"status has {shown}, and history has {listed}")
+    for field in ("id", "status", "exit_status", "step", "message"):
+        expect(listed[field] == summary[field], f"the journal has another {field} than the cluster: {listed}, not {summary}")
+    expect(summary["started_at"] < listed["ended_at"] <= summary["ended_at"], f"the end time of {listed} is wrong")
