@@ -22,7 +22,7 @@ struct EndedRunCleanup {
         }
         guard lock != nil else { return }
         do throws(BastionError) {
-            _ = try await daemon.ask("run.release", RunInputs.lock(runID: runID))
+            _ = try await daemon.ask("run.release", RunInputs.identifying(runID: runID))
             note("released the lock that the run still held after its end")
         } catch {
             note(Self.releaseWarning(runID: runID))
@@ -31,26 +31,5 @@ struct EndedRunCleanup {
 
     static func releaseWarning(runID: String) -> String {
         "Warning: could not release the lock; if it is still held, run `pgbastion runbook unlock \(runID)`"
-    }
-}
-
-extension RunSummary {
-    /// A journal without an end is that of an interrupted run.
-    init(runID: String, journal: Journal) {
-        let memory = RunMemory(journal)
-        self.init(
-            id: runID, runbook: memory.runbook, sha256: memory.sha256, status: RunStatus.interrupted.rawValue, user: memory.user,
-            startedAt: memory.startedAt)
-        steps = memory.stepSummaries
-        takeOutcome(from: journal)
-    }
-
-    fileprivate mutating func takeOutcome(from journal: Journal) {
-        guard let outcome = journal.status, let end = journal.lines.last else { return }
-        status = outcome.rawValue
-        exitStatus = end["exit"]?.integer.flatMap { Int32(exactly: $0) }
-        message = end["message"]?.string ?? ""
-        step = end["step"]?.string ?? step
-        endedAt = end["at"]?.integer
     }
 }

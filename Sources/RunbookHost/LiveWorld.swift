@@ -291,7 +291,7 @@ final class LiveWorld: RunWorld {
             while !Task.isCancelled {
                 do {
                     try await Task.sleep(for: .seconds(10))
-                    let input = RunInputs.lock(runID: run)
+                    let input = RunInputs.identifying(runID: run)
                     var call = DaemonCall(operation: "run.beat", input: input, requestID: .random("\(run)-beat-"), timeout: .seconds(5))
                     call.runID = run
                     _ = try await connect(nil).invoke(call)
@@ -313,7 +313,7 @@ final class LiveWorld: RunWorld {
         }
         heartbeat?.cancel()
         guard fencing != nil else { return }
-        if case .failure = await invoke("run.release", RunInputs.lock(runID: runID), context: nil, timeout: .seconds(10)) {
+        if case .failure = await invoke("run.release", RunInputs.identifying(runID: runID), context: nil, timeout: .seconds(10)) {
             means.console.note(EndedRunCleanup.releaseWarning(runID: runID))
         }
         fencing = nil

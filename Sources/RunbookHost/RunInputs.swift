@@ -1,10 +1,10 @@
 import ClusterModel
 import Operations
 
-/// The inputs of the operations that maintain a run's lock and summary in the cluster.
+/// The inputs of the operations on a run's lock, journal and summary in the cluster.
 enum RunInputs {
-    /// For `run.beat` and `run.release`.
-    static func lock(runID: String) -> JSONValue { .record([("run_id", .string(runID))]) }
+    /// For `run.beat`, `run.journal` and `run.release`.
+    static func identifying(runID: String) -> JSONValue { .record([("run_id", .string(runID))]) }
 
     /// For `run.record`.
     static func record(summary: RunSummary) throws(BastionError) -> JSONValue {

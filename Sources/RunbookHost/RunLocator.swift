@@ -58,7 +58,7 @@ struct RunLocator {
         let deadline: ContinuousClock.Instant = .now + .seconds(15)
         while true {
             do throws(BastionError) {
-                let reply: JSONValue = try await daemon.ask("run.journal", .record([("run_id", .string(runID))]))
+                let reply: JSONValue = try await daemon.ask("run.journal", RunInputs.identifying(runID: runID))
                 return try JSONText.decode(RunJournalOperation.Output.self, from: reply).lines
             } catch {
                 // A daemon of an older version does not know the operation.

@@ -299,7 +299,7 @@ package struct RunbookRunner: Sendable {
                 detail: "Its last heartbeat was \(Int(lock["heartbeat_age_seconds"]?.decimal ?? 0)) s ago.",
                 hint: "stop it first, or pass --confirm \(runID)")
         }
-        return try await fetcher.ask("run.release", RunInputs.lock(runID: runID))
+        return try await fetcher.ask("run.release", RunInputs.identifying(runID: runID))
     }
 
     // MARK: Names
