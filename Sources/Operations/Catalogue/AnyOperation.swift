@@ -27,7 +27,8 @@ package struct AnyOperation: Sendable {
             data = try JSONText.value(of: output)
             warnings = output.warnings
             if context.dryRun, data["already_so"] != .bool(true), let steps = data["plan"]?["steps"]?.elements {
-                let weaker = WeakerGuarantee.of(operation: definition.name, input: input, state: await context.gateway.view().stateDocument)
+                let state = await ElectionWait.view(of: context.gateway).stateDocument
+                let weaker = WeakerGuarantee.of(operation: definition.name, input: input, state: state)
                 data.set(.array(steps + weaker.map { .string($0.text) }), at: ["plan", "steps"])
             }
         } catch {

@@ -17,7 +17,7 @@ package enum HealthOperation: CatalogueOperation {
         errorCodes: [.notFound], examples: ["pgbastion health", "pgbastion health node2"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> HealthReport {
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         guard let name = input.node, name != view.node else { return HealthReport(view) }
         return HealthReport(try view.requireNode(name), in: view)
     }

@@ -17,7 +17,7 @@ package enum LeaderOperation: CatalogueOperation {
         examples: ["pgbastion leader"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         guard let leader = view.raft.leader else {
             throw BastionError(
                 .noLeader, "the cluster has no Raft leader",

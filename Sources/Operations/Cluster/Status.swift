@@ -17,7 +17,7 @@ package enum StatusOperation: CatalogueOperation {
         errorCodes: [.notFound], examples: ["pgbastion status", "pgbastion status -o json"], aliases: ["list"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> StatusOutput {
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         var output = StatusOutput(view)
         if let name = input.node {
             if view.peer(named: name) == nil { _ = try view.requireNode(name) }

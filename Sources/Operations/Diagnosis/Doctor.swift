@@ -39,7 +39,7 @@ package enum DoctorOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> DoctorReport {
         let checks = try selected(input)
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         let judged = try subjects(input, view)
         let answers = await DiagnosisRequest(topics: topics(of: checks), of: asked(judged, checks, view)).ask(in: context)
         var results: [DiagnosisResult] = []

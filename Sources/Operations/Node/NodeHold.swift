@@ -30,7 +30,7 @@ package enum NodeRestartHoldOperation: CatalogueOperation {
         examples: ["pgbastion node restart-hold node1 --for 5m"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> NodeHoldOutput {
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         let duration = input.for ?? NodeRestartOperation.defaultHold
         var output = NodeHoldOutput(node: input.node, active: true, until: nil, alreadySo: false, summary: "", plan: nil)
         _ = try view.requireNode(input.node)

@@ -83,7 +83,7 @@ package enum NodeRestartOperation: CatalogueOperation {
         guard !isDaemon || (input.pending != true && input.at == nil) else {
             throw BastionError(.invalidRequest, "\"daemon\" excludes \"pending\" and \"at\"", hint: "they are about PostgreSQL")
         }
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         if input.pending == true || input.at != nil { return try await plan(input, view, in: context) }
         guard let node = input.node else {
             throw BastionError(.invalidRequest, "field \"node\" is missing", hint: "name a node, or give \"pending\"")

@@ -34,7 +34,7 @@ package enum RaftTransferOperation: CatalogueOperation {
         examples: ["pgbastion raft transfer", "pgbastion raft transfer node2 --yes"], aliases: ["transfer"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
-        let before = await context.gateway.view()
+        let before = await ElectionWait.view(of: context.gateway)
         let old = before.raft.leader
         let reply = try await context.submit(.transferLeadership(to: input.node))
         if reply.alreadySo, reply.plan == nil {

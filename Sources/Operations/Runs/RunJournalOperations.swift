@@ -48,7 +48,7 @@ package enum RunJournalOperation: CatalogueOperation {
         errorCodes: [.noLeader, .unavailable])
 
     package static func perform(_ input: RunBeatOperation.Input, in context: OperationContext) async throws(BastionError) -> Output {
-        let view: ClusterView = await context.gateway.view()
+        let view: ClusterView = await ElectionWait.view(of: context.gateway)
         // A leader of an older version could not decode the question.
         guard view.featureLevel ?? FeatureLevel.first >= FeatureLevel.journals else { return Output(lines: []) }
         // Only the leader has certainly applied everything that was acknowledged.

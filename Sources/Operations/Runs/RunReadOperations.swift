@@ -72,8 +72,9 @@ package enum RunOutcomeOperation: CatalogueOperation {
         guard let key = RequestID(input.key) else {
             throw BastionError(.invalidRequest, "field \"key\" must be 1 to 128 of the characters A-Z a-z 0-9 . _ -")
         }
+        let view = await ElectionWait.view(of: context.gateway)
         // Only the leader has certainly applied everything that was acknowledged.
-        guard let leader = await context.gateway.view().raft.leader else { throw BastionError(.noLeader, "the cluster has no Raft leader") }
+        guard let leader = view.raft.leader else { throw BastionError(.noLeader, "the cluster has no Raft leader") }
         guard case .inspected(.outcome(let outcome)) = try await context.ask(leader, .inspect(.outcome(key))) else {
             throw BastionError(.unavailable, "node \"\(leader)\" did not report the outcome of the call")
         }

@@ -19,7 +19,7 @@ package enum StateExportOperation: CatalogueOperation {
         examples: ["pgbastion state export -o json", "pgbastion state export --redact -o json"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> StateDocument {
-        let document = StateDocument(await context.gateway.view())
+        let document = StateDocument(await ElectionWait.view(of: context.gateway))
         return input.redact == true ? try StateRedaction(document, keepsNodeNames: input.keepNames == true).applied(to: document) : document
     }
 }

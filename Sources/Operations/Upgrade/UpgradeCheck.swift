@@ -49,7 +49,7 @@ package enum UpgradeCheckOperation: CatalogueOperation {
                 hint: "use the command line: `pgbastion upgrade-check --binary PATH`")
         }
         let target = try target(input)
-        let view = await context.gateway.view()
+        let view = await ElectionWait.view(of: context.gateway)
         let doctor = UpgradeChecks.ofDoctor.compactMap { id -> DiagnosisCheck? in
             var check = DiagnosisCheck.all.first { $0.id == id }
             // Nothing is wrong with a running operation, but the daemons that carry it out must not be restarted.
