@@ -78,7 +78,7 @@ extension Terminal {
     /// Does `work` until it ends by itself, or somebody interrupts it.
     ///
     /// - Parameter stopped: Done before the end of interrupted work is waited for.
-    func untilInterrupted<Value: Sendable>(
+    package func untilInterrupted<Value: Sendable>(
         _ work: @escaping @Sendable () async -> Value, stopped: () -> Void = {}
     ) async -> (value: Value, wasInterrupted: Bool) {
         let (interruptions, continuation) = AsyncStream.makeStream(of: Void.self)

@@ -142,16 +142,12 @@ package enum SandboxEntry {
     ) async throws(BastionError) -> Int32 {
         let directory = "/tmp/pgbastion-\(name)-\(getpid())"
         let sandbox = try make(directory: directory, nodes: 3, postgres: postgres, log: log)
-        do throws(BastionError) {
-            let status = try await body(sandbox)
-            await sandbox.stop()
-            sandbox.remove()
-            return status
-        } catch {
-            await sandbox.stop()
-            log("the logs are in \(directory)")
-            throw error
-        }
+        let outcome: Result<Int32, BastionError>
+        do throws(BastionError) { outcome = .success(try await body(sandbox)) } catch { outcome = .failure(error) }
+        // In a new task: a canceled one would not wait for the processes to end.
+        await Task { await sandbox.stop() }.value
+        if case .failure = outcome, !Task.isCancelled { log("the logs are in \(directory)") } else { sandbox.remove() }
+        return try outcome.get()
     }
 
     // MARK: The unprivileged user

@@ -5,15 +5,16 @@ import Runbooks
 
 /// `pgbastion runbook test`
 package struct RunbookTestCommand: LocalCommand {
+    /// Carries out one case on a real throw-away cluster. An error ends the command.
+    package typealias SandboxCase = @Sendable (TestCase, TestFile, [String: LoadedRunbook]) async throws(BastionError) -> CaseReport
+
     package let definition = OperationDefinition.runbookTest
     let sources: RunbookSources
-    /// Carries out one case on a real throw-away cluster.
-    let sandbox: @Sendable (TestCase, TestFile, [String: LoadedRunbook], Terminal) async -> CaseReport
+    let sandbox: SandboxCase
     let write: @Sendable (String, String) throws(BastionError) -> Void
 
     package init(
-        sources: RunbookSources, sandbox: @escaping @Sendable (TestCase, TestFile, [String: LoadedRunbook], Terminal) async -> CaseReport,
-        write: @escaping @Sendable (String, String) throws(BastionError) -> Void
+        sources: RunbookSources, sandbox: @escaping SandboxCase, write: @escaping @Sendable (String, String) throws(BastionError) -> Void
     ) {
         self.sources = sources
         self.sandbox = sandbox
@@ -48,7 +49,7 @@ package struct RunbookTestCommand: LocalCommand {
                     file: { names[$0] ?? $0 }
                 ).findings
         }
-        let reports = await reports(files, TestRunner(library: loaded, loadState: load), arguments, terminal)
+        let reports = try await reports(files, TestRunner(library: loaded, loadState: load), arguments, terminal)
         guard !reports.isEmpty || findings.contains(where: { $0.severity == .error }) else {
             throw BastionError(
                 .notFound, "no test case was run on the \(arguments.text("on") ?? "simulator")",
@@ -81,12 +82,12 @@ package struct RunbookTestCommand: LocalCommand {
 
     private func reports(
         _ files: [TestFile], _ runner: TestRunner, _ arguments: ParsedArguments, _ terminal: Terminal
-    ) async -> [CaseReport] {
+    ) async throws(BastionError) -> [CaseReport] {
         let isSandbox = arguments.text("on") == "sandbox"
         var reports: [CaseReport] = []
         for file in files {
             for one in file.cases where isSandbox == (one.place == .sandbox) {
-                let report = isSandbox ? await sandbox(one, file, runner.library, terminal) : await runner.run(one, of: file)
+                let report = isSandbox ? try await sandbox(one, file, runner.library) : await runner.run(one, of: file)
                 reports.append(report)
                 if isSandbox { terminal.note(report.text) }
             }

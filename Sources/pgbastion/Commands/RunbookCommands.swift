@@ -14,15 +14,8 @@ enum RunbookCommandList {
         [
             RunbookPlanCommand(), RunbookRunCommand(), RunbookGoOnCommand(definition: .runbookResume),
             RunbookGoOnCommand(definition: .runbookRollback), RunbookGoOnCommand(definition: .runbookAbort), RunbookStatusCommand(),
-            RunbookHistoryCommand(), RunbookExportCommand(), RunbookUnlockCommand(), test,
+            RunbookHistoryCommand(), RunbookExportCommand(), RunbookUnlockCommand(), InterruptibleTestCommand(),
         ]
-
-    private static let test = RunbookTestCommand(
-        sources: RunbookFiles.sources,
-        sandbox: { one, file, library, terminal in
-            await SandboxCases(run: SandboxRun(library: library, keeps: false, signals: SignalBox(), log: { terminal.note($0) })).report(
-                one, of: file)
-        }, write: { text, path throws(BastionError) in try writeReport(text, path, .standard()) })
 
     static func writeReport(_ text: String, _ path: String, _ terminal: Terminal) throws(BastionError) {
         guard path != "-" else { return terminal.write(text) }
@@ -101,13 +94,15 @@ private struct RunbookSession {
     }
 
     /// The first Ctrl-C ends the run after its present operation; a second one ends the process.
-    func watching<Value: Sendable>(_ body: () async throws(BastionError) -> Value) async throws(BastionError) -> Value {
+    func watching<Value: Sendable>(
+        note: String = "stopping after the current operation; the run can be resumed", _ body: () async throws(BastionError) -> Value
+    ) async throws(BastionError) -> Value {
         let (terminal, signals) = (terminal, signals)
         let watch = Task {
             await terminal.interruption()
             guard !Task.isCancelled else { return }
             signals.add(terminal.isTerminated() ? .terminate : .interrupt)
-            terminal.note("stopping after the current operation; the run can be resumed")
+            terminal.note(note)
         }
         defer { watch.cancel() }
         return try await body()
@@ -208,6 +203,30 @@ struct RunbookRunCommand: ConnectedLocalCommand {
         let runner = try session.runner(library)
         return try session.outcome(
             try await session.watching { () async throws(BastionError) in try await runner.start(runbook, given: given, chosen) })
+    }
+}
+
+/// `pgbastion runbook test`. The daemons of a sandbox would outlive this process, so a signal first ends the running case.
+struct InterruptibleTestCommand: LocalCommand {
+    let definition: OperationDefinition = .runbookTest
+
+    func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
+        let session = RunbookSession(arguments: arguments, terminal: terminal, surroundings: nil)
+        let signals = session.signals
+        let command = RunbookTestCommand(
+            sources: RunbookFiles.sources,
+            sandbox: { testCase, file, library throws(BastionError) in
+                let run = SandboxRun(library: library, keeps: false, signals: signals, log: { terminal.note($0) })
+                let report = await SandboxCases(run: run).report(testCase, of: file)
+                guard signals.all.isEmpty else {
+                    throw terminal.interrupted("the tests did not finish; the sandbox is removed", hint: "--only NAME tests one runbook")
+                }
+                return report
+            }, write: { text, path throws(BastionError) in try RunbookCommandList.writeReport(text, path, terminal) })
+        guard arguments.text("on") == "sandbox" else { return try await command.run(arguments, terminal: terminal) }
+        return try await session.watching(note: "removing the sandbox after the current operation") { () async throws(BastionError) in
+            try await command.run(arguments, terminal: terminal)
+        }
     }
 }
 

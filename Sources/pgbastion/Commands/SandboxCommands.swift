@@ -132,7 +132,9 @@ struct SandboxDemoCommand: LocalCommand {
     let definition = OperationDefinition.sandboxDemo
 
     func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
-        .printed(try await SandboxEntry.demo(postgres: try sandboxPrograms(arguments), log: { terminal.say($0) }))
+        try await runInterruptibly(terminal: terminal) { () async throws(BastionError) in
+            try await SandboxEntry.demo(postgres: try sandboxPrograms(arguments), log: { terminal.say($0) })
+        }
     }
 }
 
@@ -142,7 +144,19 @@ struct SandboxMeasureCommand: LocalCommand {
 
     func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
         let rounds = max(1, Int(arguments.text("rounds") ?? "5") ?? 5)
-        return .printed(
-            try await SandboxEntry.measure(rounds: rounds, postgres: try sandboxPrograms(arguments), log: { terminal.say($0) }))
+        return try await runInterruptibly(terminal: terminal) { () async throws(BastionError) in
+            try await SandboxEntry.measure(rounds: rounds, postgres: try sandboxPrograms(arguments), log: { terminal.say($0) })
+        }
     }
+}
+
+/// The daemons of a sandbox would outlive this process, so a signal cancels `work` and waits until it has stopped them.
+private func runInterruptibly(
+    terminal: Terminal, work: @escaping @Sendable () async throws(BastionError) -> Int32
+) async throws(BastionError) -> OperationResult {
+    let (outcome, wasInterrupted) = await terminal.untilInterrupted { () async -> Result<Int32, BastionError> in
+        do throws(BastionError) { return .success(try await work()) } catch { return .failure(error) }
+    }
+    if wasInterrupted { throw terminal.interrupted("interrupted; the sandbox is stopped") }
+    return .printed(try outcome.get())
 }
