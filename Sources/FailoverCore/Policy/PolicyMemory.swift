@@ -143,12 +143,14 @@ struct PolicyMemory: Sendable {
         }
         let streaming = SynchronousPolicy.connectedNodes(state: c.state, cluster: cluster, reports: c.reports, primary: primary)
         let hasSite = c.state.nodes[primary.node]?.site != nil
+        let previous = stalledStreams
         let stalled = hasSite ? stalledStreams.observe(primary: server, cluster: cluster.id, context: c) : [:]
         for node in c.state.dataNodes.map(\.name) {
             if streaming.contains(node) {
                 lostSince[node] = stalled[node]
             } else if lostSince[node] == nil {
-                lostSince[node] = c.now
+                // SE14: the primary may drop a stalled stream before its replica reports the loss.
+                lostSince[node] = previous.unconfirmedSince(node: node) ?? c.now
             }
         }
     }

@@ -7,6 +7,9 @@ import ClusterModel
 struct StalledStreamWatch: Sendable {
     private var behind: [NodeName: (confirmed: LSN, since: ClockStamp)] = [:]
 
+    /// Since when the replica had confirmed none of the WAL that it lacked at the last observation.
+    func unconfirmedSince(node: NodeName) -> ClockStamp? { behind[node]?.since }
+
     /// - Returns: The replicas that do not report a stream and leave WAL unconfirmed, and since when they have confirmed nothing.
     mutating func observe(primary server: ServerFacts, cluster: ClusterID, context: PolicyContext) -> [NodeName: ClockStamp] {
         for node in context.state.dataNodes.map(\.name) {
