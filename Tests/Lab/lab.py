@@ -13,6 +13,7 @@ from . import invariants, pages
 from .clients import Ledger, Watcher, Writer, superuser_session, two_writers
 from .commands import Failure, expect, run, wait
 from .machine import Machine, remove_cgroup
+from .replication import HAS_RECONNECTED
 from .wire import SQLError
 from .workstation import Workstation
 
@@ -206,10 +207,7 @@ class Lab:
         return nodes
 
     def wait_for_replication_tls(self, nodes: list[Machine]) -> None:
-        """The replicas of a new cluster reconnect once, when they begin to require TLS, and are not healthy meanwhile."""
-        query = """SELECT NOT pg_is_in_recovery() OR EXISTS (
-            SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND conninfo LIKE '%channel_binding=require%')"""
-        wait("every replica requires TLS", 180, lambda: all(node.sql(query) == "t" for node in nodes), interval=0.5)
+        wait("every replica requires TLS", 180, lambda: all(node.sql(HAS_RECONNECTED) == "t" for node in nodes), interval=0.5)
 
     def expect_no_failover(self, nodes: list[Machine]) -> None:
         """For a cluster that has met no fault yet."""

@@ -15,6 +15,7 @@ from Postgres import servers
 from . import commands, invariants
 from .commands import SOURCE, Failure, expect, run
 from .machine import send
+from .replication import HAS_RECONNECTED, parse_lsn
 from .wire import SQLError, Session, get
 
 PORTS = 6
@@ -239,19 +240,36 @@ class Cluster:
         """One of PostgreSQL's programs."""
         return run(self.programs / name, *arguments, timeout=900)
 
-    def start(self):
+    def start(self, expects_tls=True):
+        """expects_tls: false for a released program, because the first one has no replication TLS"""
         self.nodes[0].start()
         wait("the first node serves", 120, lambda: self.is_whole(1))
-        self.join_others()
+        self.join_others(expects_tls)
         self.wait_until_healthy()
 
-    def join_others(self):
+    def join_others(self, expects_tls=True):
         first, *others = self.nodes
         for node in others:
             node.start()
         for node in others:
             words = ("peer", "add", node.name, f"127.0.0.1:{node.raft}")
             wait(f"{node.name} is a member", 60, lambda words=words: first.pgbastion(*words, check=False).returncode == 0)
+        if expects_tls:
+            self.wait_for_replication_tls()
+
+    def wait_for_replication_tls(self):
+        """Until no report from before the end of the reconnection is left, which new WAL proves."""
+        first, *others = self.nodes
+        if not others:
+            return
+        wait("every replica requires TLS", 180, lambda: all(node.ask(HAS_RECONNECTED) == "t" for node in others), interval=0.2)
+        marker = first_value(query(first.socket, "SET synchronous_commit = local", "SELECT pg_logical_emit_message(true, 'lab', '')"))
+
+        def has_newer_reports(node):
+            positions = [each.get("lsn") or "0/0" for each in node.status().get("nodes") or []]
+            return positions and min(map(parse_lsn, positions)) >= parse_lsn(marker)
+
+        wait("every daemon has reports from after the reconnection", 60, lambda: all(map(has_newer_reports, self.nodes)))
 
     def wait_until_healthy(self, timeout=90):
         wait("every node is healthy", timeout, self.is_whole)

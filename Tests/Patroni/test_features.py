@@ -57,7 +57,7 @@ def pair(new_cluster, nodes, standby_nodes):
     shutil.copy(source.state / "postgresql" / "secrets.json", green.nodes[0].state / "postgresql")
     green.nodes[0].start()
     wait("the source follows", 90, lambda: [node["standing"] for node in green.nodes[0].status().get("nodes") or []] == ["ready"])
-    green.join_others()
+    green.join_others(expects_tls=False)
     wait("the standby cluster follows", 90, lambda: are_following(green))
     return blue, green
 

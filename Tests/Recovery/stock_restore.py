@@ -10,6 +10,7 @@ from pathlib import Path
 from Lab import Failure, expect, wait
 from Lab.clients import superuser_session
 from Lab.commands import run
+from Lab.replication import parse_lsn
 from Lab.wire import SQLError
 from offsite_cluster import PGBACKREST, base_backup
 from Postgres import pgbackrest
@@ -61,8 +62,7 @@ class Commit:
 
 
 def _segment_number(lsn: str) -> int:
-    high, low = lsn.split("/")
-    return (int(high, 16) << 32 | int(low, 16)) // SEGMENT_BYTES
+    return parse_lsn(lsn) // SEGMENT_BYTES
 
 
 def _segment_names(primary, first: int | None = None) -> dict[int, str]:

@@ -513,7 +513,7 @@ def test_sites_take_effect_when_the_upgrade_is_finalized(lab):
     node1, node2, node3 = cluster.nodes
     sites, policy = {node1: "east", node2: "east", node3: "west"}, "synchronous: {site: remote}\n"
     cluster.program = old
-    cluster.start()
+    cluster.start(expects_tls=False)
     cluster.program = new
     ledger, postmasters = Ledger(), [node.postmaster() for node in cluster.nodes]
     writer = Writer(ledger, functools.partial(Session, node1.socket, user="postgres"))

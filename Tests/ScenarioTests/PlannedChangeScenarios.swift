@@ -18,7 +18,7 @@ extension ScenarioTests {
                 directory: directory, nodes: 3, binary: ProgramUnderTest.copy,
                 extraConfiguration: "hooks:\n\(hooks.joined(separator: "\n"))\n", log: { Report.line($0) })
             do {
-                try await sandbox.start()
+                try await sandbox.startWithReplicationTLS()
                 try await sandbox.settled()
                 try await switches(sandbox, told: directory + "/told")
                 try await rollsOut(sandbox, told: directory + "/told")

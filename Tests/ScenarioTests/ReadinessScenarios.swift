@@ -11,7 +11,7 @@ extension ScenarioTests {
             let directory = "/tmp/pgbastion-test-\(getpid())-ready"
             let sandbox = try SandboxEntry.make(directory: directory, nodes: 3, binary: ProgramUnderTest.copy, log: { Report.line($0) })
             do {
-                try await sandbox.start()
+                try await sandbox.startWithReplicationTLS()
                 try await sandbox.settled(stableFor: .seconds(2))
                 try await play(sandbox)
             } catch {

@@ -220,7 +220,7 @@ extension ScenarioTests {
                 directory: directory + "-old", nodes: nodes, binary: ProgramUnderTest.copy, log: { Report.line($0) })
             var made = [old]
             do {
-                try await old.start()
+                try await old.startWithReplicationTLS()
                 try await old.prepareClients()
                 let upstream = try await old.primary()
                 var section = "standby_cluster:\n  host: 127.0.0.1\n  port: \(upstream.postgresPort)\n"

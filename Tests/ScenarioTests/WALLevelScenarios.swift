@@ -11,7 +11,7 @@ extension ScenarioTests {
             let directory = "/tmp/pgbastion-test-\(getpid())-level"
             let sandbox = try SandboxEntry.make(directory: directory, nodes: 2, binary: ProgramUnderTest.copy, log: { Report.line($0) })
             do {
-                try await sandbox.start()
+                try await sandbox.startWithReplicationTLS()
                 try await raise(sandbox)
                 try await handBack(sandbox)
             } catch {

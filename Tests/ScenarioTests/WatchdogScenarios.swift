@@ -62,7 +62,7 @@ extension ScenarioTests {
             func path(_ node: SandboxNode) -> String { sandbox.layout.root(node) + "/watchdog" }
             let first = try Device(path(nodes[0]))
             let third = try Device(path(nodes[2]))
-            try await sandbox.start()
+            try await sandbox.startWithReplicationTLS()
             try hold(first.isArmed && !third.isArmed, "the devices after the start: \(first.last ?? 0), \(third.last ?? 0)")
 
             // The second node has no device, and says so in every place.

@@ -56,7 +56,7 @@ def test_rolling_upgrade(lab):
         old.chmod(0o755)
     first, ledger = cluster.nodes[0], Ledger("upgraded")
     cluster.program = old
-    cluster.start()
+    cluster.start(expects_tls=False)
     cluster.program = new
     for node in cluster.nodes:
         rules = node.data / "pg_hba.conf"

@@ -6,6 +6,19 @@ import Glibc
 
 /// What the scenarios ask of a sandbox beyond its own verbs.
 extension Sandbox {
+    /// Starts a new cluster. Its replicas reconnect once, when they begin to require TLS, and are not healthy meanwhile.
+    func startWithReplicationTLS() async throws {
+        try await start()
+        let hasReconnected = """
+            SELECT NOT pg_is_in_recovery() OR EXISTS (
+                SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND conninfo LIKE '%channel_binding=require%')
+            """
+        try await wait("every replica requires TLS", seconds: 90) {
+            try layout.nodes.allSatisfy { try SimpleQuery.column(hasReconnected, on: adminConnection($0)) == ["t"] }
+        }
+        try await waitUntilHealthy()
+    }
+
     /// Asks a daemon to end, and returns when it is gone; its guard and server stay.
     func stopDaemon(_ node: SandboxNode) async throws {
         signal(SIGTERM, .daemon, node)

@@ -51,7 +51,7 @@ actor SuiteCluster {
         guard isStarted else { return sandbox }
         let began = ContinuousClock.now
         do {
-            try await sandbox.start()
+            try await sandbox.startWithReplicationTLS()
             try await sandbox.prepareClients()
             try hold(try await sandbox.primary() == sandbox.layout.nodes[0], "a failover while the cluster formed")
         } catch {
