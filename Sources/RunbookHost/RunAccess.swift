@@ -18,9 +18,7 @@ struct RunAccess: Sendable {
     /// - Parameter state: If it is known already, it tells the local node's cluster and version.
     init(runner: RunbookRunner, runNode: RunNode, isOffline: Bool, state: JSONValue? = nil) throws(BastionError) {
         var local = runner.localExecutor(runner.siteConfiguration ?? runner.configurationPath)
-        var connect: @Sendable (String?) throws(BastionError) -> any OperationInvoker = { context throws(BastionError) in
-            PacedInvoker(base: try runner.connect(context))
-        }
+        var connect = runner.connect
         if case .machine(let node, let address, let relaysRequests) = runNode {
             guard let ssh = runner.ssh else {
                 throw BastionError(.usage, "the run works on the machine of \(node)", hint: "pass --ssh")

@@ -81,6 +81,29 @@ import Testing
         }
     }
 
+    @Test func `a change that the rate limit refuses is retried and executed once`() async throws {
+        let gateway = RecordedGateway(ExampleCluster.healthy)
+        try await withServer(gateway) { bound, _ in
+            let client = try invoker(["http://127.0.0.1:\(try #require(bound.api.first).port)"], token: "s3cret")
+            let count = 2 * RateLimiter.burst
+            for _ in 1...count {
+                let answer = try await client.invoke(try call("failover"))
+                #expect(answer.error == nil)
+            }
+            #expect(await gateway.submissions.count == count)
+        }
+    }
+
+    @Test func `a wrong token is named as such beyond the rate limit`() async throws {
+        try await withServer { bound, _ in
+            let client = try invoker(["http://127.0.0.1:\(try #require(bound.api.first).port)"], token: "hunter2")
+            for _ in 1...(RateLimiter.burst + 3) {
+                let error = await #expect(throws: BastionError.self) { try await client.invoke(try call("failover")) }
+                #expect(error?.code == .forbidden)
+            }
+        }
+    }
+
     @Test func `endpoints are tried in order and all that failed are listed`() async throws {
         try await withServer { bound, _ in
             let good = "http://127.0.0.1:\(try #require(bound.api.first).port)"

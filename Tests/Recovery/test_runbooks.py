@@ -227,7 +227,7 @@ def test_needs_are_checked_before_the_first_change(lab, desk):
     expect_refusal("--ssh-host node3=other", "it does not have the address 10.0.1.3")
     node3.run("mv /etc/sudoers.d/dba /root")
     expect_refusal("", "no root access to node3")
-    desk.run("umask 077; pgbastion token create night --role read --yes -o json | jq -r .data.value >read-token")
+    desk.run("umask 077; pgbastion token create night --role read --yes -o json >created && jq -r .data.value created >read-token")
     weak = desk.run("pgbastion runbook plan switchover -p target=node2 --token-file read-token", check=False)
     expect(weak.status == 3 and "the role operate" in weak, "the plan did not check the API token")
     # With the override, the step is left to the operator.

@@ -3,6 +3,9 @@ import Operations
 
 /// Asks daemons over HTTP: the endpoints in the order given, until one answers.
 package struct HTTPOperationInvoker: OperationInvoker {
+    /// Limit: how long a request that the rate limit refuses is retried.
+    private static let rateLimitTimeout: Duration = .seconds(10)
+
     private let settings: ClientSettings
 
     package init(settings: ClientSettings) { self.settings = settings }
@@ -33,13 +36,24 @@ package struct HTTPOperationInvoker: OperationInvoker {
         try await send(ClientRequest(method: "GET", path: path), timeout: timeout, mayRepeat: true).answer
     }
 
-    /// The first endpoint's answer.
+    /// The first endpoint's answer. A request that the rate limit refuses was not executed, so it is always safe to retry.
     ///
     /// - Parameter mayRepeat: False: a request that may have arrived is not sent again.
     /// - Throws: `unavailable` listing what was tried, `timeout`, or `unauthenticated` and `forbidden` naming the token's
     ///   source.
     func send(
         _ request: ClientRequest, timeout: Duration, mayRepeat: Bool
+    ) async throws(BastionError) -> (answer: ClientAnswer, endpoint: Endpoint) {
+        let retryDeadline = ContinuousClock.now.advanced(by: min(timeout, Self.rateLimitTimeout))
+        while true {
+            let result = try await tryEndpoints(with: request, timeout: timeout, mayRepeat: mayRepeat)
+            guard result.answer.status == ErrorCode.rateLimited.httpStatus, .now < retryDeadline else { return result }
+            do { try await Task.sleep(for: .seconds(1) / RateLimiter.perSecond) } catch { return result }
+        }
+    }
+
+    private func tryEndpoints(
+        with request: ClientRequest, timeout: Duration, mayRepeat: Bool
     ) async throws(BastionError) -> (answer: ClientAnswer, endpoint: Endpoint) {
         guard !settings.endpoints.isEmpty else {
             throw BastionError(
