@@ -169,6 +169,10 @@ class Machine:
         finally:
             (self.cgroup / "cgroup.freeze").write_text("0")
 
+    def kill_while_frozen(self) -> None:
+        """No process runs again. Killing only process 1 would let the others continue after the thaw, until it has exited."""
+        (self.cgroup / "payload/cgroup.kill").write_text("1")
+
     # Network
 
     def _connect(self) -> None:

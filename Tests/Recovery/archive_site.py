@@ -1,7 +1,6 @@
 """Three nodes that archive, their operator, and a power cut that may interrupt the operator at any moment."""
 
 import re
-import signal
 import threading
 import time
 from contextlib import ExitStack, suppress
@@ -10,7 +9,6 @@ from pathlib import Path
 from archive_sequences import Kill
 from Lab import Failure, expect, pages, wait
 from Lab.commands import run
-from Lab.machine import send
 from offsite_cluster import PAGE, archiving_cluster
 from Postgres import servers
 from stock_restore import Software, StockRestore
@@ -146,7 +144,7 @@ class Site:
             self.swapping = [node for node in running if _is_swapping(node)]
             self.replacing = [node for node in self.nodes if self._stages(node)]
             for node in running:
-                send(node.pid, signal.SIGKILL)
+                node.kill_while_frozen()
             self.lab.log("power cut of all machines")
 
     def _stages(self, node) -> set[Path]:

@@ -46,3 +46,19 @@ def test_closing_checks_detect_violations(lab):
     wait("the primary of a second cluster is noticed", 120, lambda: fails(lab.check, "two writable servers: node1 and node2"))
     other.destroy()
     lab.watchers.pop().stop()
+
+
+@short
+def test_machine_killed_while_frozen_writes_nothing_more(lab):
+    """The archive sequences inspect frozen machines, and take that for the state after the power cut."""
+    node = lab.machine("node1")
+    output = node.path("/root/output")
+    for _ in range(5):
+        node.power_on(wait_for_units=False)
+        node.run("rm -f /root/output; for i in 1 2 3 4; do systemd-run bash -c 'while echo >>/root/output; do :; done'; done")
+        wait("the first write", 60, output.exists)
+        with node.frozen():
+            size = output.stat().st_size
+            node.kill_while_frozen()
+        node.power_off()
+        expect(output.stat().st_size == size, f"{output.stat().st_size - size} bytes were written after the kill")
