@@ -106,7 +106,12 @@ import Waiting
                 }
             }.connect(host: "127.0.0.1", port: port).get()
         let server = try await accepted.futureResult.get()
+        // A write has no timeout of its own, but fails when its channel closes.
+        let timeout = client.eventLoop.scheduleTask(in: .seconds(60)) { client.close(promise: nil) }
+        defer { timeout.cancel() }
         do {
+            // The initializer runs before the channel is registered, and NIO loses a `read()` that comes between the two.
+            try #require(await Eventually.holds { server.isActive })
             try await body(End(channel: client, witness: clientWitness), End(channel: server, witness: serverWitness))
         } catch {
             Issue.record(error)
