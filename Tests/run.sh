@@ -26,6 +26,17 @@ summary() {
 	grep -aqE '^[✔✘] Test run' <<<"$text" || tail -5 <<<"$text" | cut -c1-300
 }
 
+# shellcheck disable=SC2317 # The trap calls it.
+unfinished_tests() {
+	cut -f2- "$log" | perl -ne '
+		$running{$1}++ if /^◇ Test (?!run |case )(.*) started\.$/;
+		$running{$1}-- if /^(?:✔|✘) Test (.*?) (?:with \d+ test cases? )?(?:passed|failed) after /;
+		END { print "$_\n" for grep { $running{$_} > 0 } sort keys %running }'
+}
+
+# The caller's timeout sends SIGTERM to the process group. A test that hangs has printed nothing yet.
+trap 'echo "== terminated while these tests ran"; unfinished_tests; exit 143' TERM
+
 run "$@"
 status=$?
 if [ "$status" != 0 ] && again=$("$here/starved.py" judge "$log" "$log.load"); then
