@@ -3,7 +3,7 @@
 import contextlib
 
 from deployment import DATABASE, DEFAULT_RULES, PASSWORD, USER, run, self_signed_certificate
-from Lab import expect
+from Lab import Failure, expect
 from Lab.loopback import wait
 from protocol import Connection
 
@@ -41,7 +41,8 @@ def certificates(deployment, options):
         string = f"host=db.example.com hostaddr=127.0.0.1 port={node.writes} user={USER} dbname={DATABASE} password={PASSWORD}"
         string += f" sslmode=verify-full sslrootcert={deployment.authority} sslcert={deployment.directory}/none"
         psql = deployment.programs / "psql"
-        wait("verify-full accepts the further name", 20, lambda: run(psql, "-XAtw", "-c", "SELECT 1", string) == "1")
+        # The proxy reads the certificate after the reload has returned; until then psql fails.
+        wait("verify-full accepts the further name", 20, lambda: run(psql, "-XAtw", "-c", "SELECT 1", string) == "1", not_yet=Failure)
         direct = f"{string} sslnegotiation=direct channel_binding=require"
         expect(run(options.newest_psql, "-XAtw", "-c", "SELECT 1", direct) == "1", "direct TLS does not work")
 
