@@ -54,6 +54,9 @@ struct ForbiddenCall: Sendable {
             pattern: #"(?:^|[^.\w]|Glibc\.)(?:kill\([^_]|(?:killpg|fork|posix_spawn|popen|getpw\w+|pgb_spawn|pgb_detach)\()"#,
             place: .aboveHost, instead: "`HostProcess`, `ChildProcess`, `SpawnRequest` or `UserAccount` of Host"),
         ForbiddenCall(
+            name: "function in a Mutex", pattern: #"\b(?:Mutex|NIOLockedValueBox)<\(*(?:\w+: *)?\(*@Sendable"#, place: .everywhere,
+            instead: "a struct that holds the function: each access would wrap it again, until calling it overflows the stack"),
+        ForbiddenCall(
             name: "Task.sleep in tests", pattern: #"\bTask\.sleep\b"#, place: .tests,
             instead: "a wait for a condition with a deadline"),
     ]

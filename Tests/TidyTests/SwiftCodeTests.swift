@@ -41,6 +41,10 @@ import Testing
                 ["store.rename(a, to: b)", "func rename(_ name: String)", "lookup.open(found: f)"]
             ),
             "direct process call": (["kill(pid, 9)", "Glibc.fork()", "popen(c, m)"], ["func kill(_ node: Node)", "sandbox.kill(node)"]),
+            "function in a Mutex": (
+                ["Mutex<(@Sendable (A) throws(B) -> Void)?>(nil)", "a: Mutex<@Sendable () -> Int>", "Mutex<(f: @Sendable () -> A, b: B)>"],
+                ["Mutex<[@Sendable () -> Void]>([])", "Mutex<Reader?>(nil)"]
+            ),
             "Task.sleep in tests": (["try await Task.sleep(for: d)"], ["Task.yield()"]),
         ]
         for rule in ForbiddenCall.all {

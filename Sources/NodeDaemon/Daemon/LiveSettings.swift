@@ -9,8 +9,13 @@ import Telemetry
 
 /// The part of the configuration that a running daemon can take over (SIGHUP, `POST /reload`).
 package final class LiveSettings: Sendable {
+    /// Safety: a function that is stored directly in a `Mutex` is wrapped again by every `withLock`, until calling it overflows the stack.
+    private struct CertificateReader: Sendable {
+        let read: @Sendable (NodeConfiguration) throws(BastionError) -> Void
+    }
+
     private let current: Mutex<NodeConfiguration>
-    private let certificates = Mutex<(@Sendable (NodeConfiguration) throws(BastionError) -> Void)?>(nil)
+    private let certificates: Mutex<CertificateReader?> = Mutex(nil)
 
     private let followers = Mutex<[@Sendable (NodeConfiguration) -> Void]>([])
 
@@ -22,7 +27,7 @@ package final class LiveSettings: Sendable {
 
     /// Who reads the certificates again; what it throws leaves everything as it was.
     func onReload(_ body: @escaping @Sendable (NodeConfiguration) throws(BastionError) -> Void) {
-        certificates.withLock { $0 = body }
+        certificates.withLock { $0 = CertificateReader(read: body) }
     }
 
     /// Who takes new values over after a reload that succeeded.
@@ -35,7 +40,7 @@ package final class LiveSettings: Sendable {
             throw error.bastionError
         }
         // What needs a restart must not be taken by half.
-        try certificates.withLock { $0 }?(configuration.reloaded(from: loaded.configuration))
+        try certificates.withLock { $0 }?.read(configuration.reloaded(from: loaded.configuration))
         let changes: ConfigurationChanges = current.withLock { current in
             let changes = ConfigurationChanges(from: current, to: loaded.configuration)
             current = current.reloaded(from: loaded.configuration)
