@@ -70,7 +70,9 @@ struct EncryptionTests {
                 #expect(replica.server.query("SHOW primary_conninfo")?.contains("channel_binding=require") == true)
                 for node in nodes { #expect(try await !EncryptionTests.admitsPlain(node)) }
                 // After a start the members are told before the settings are.
-                try await PostgresServer(primary.input).setMemberAddresses(["127.0.0.1", "127.0.0.2"])
+                let restarted = PostgresServer(primary.input)
+                restarted.setMemberAddresses(["127.0.0.1", "127.0.0.2"])
+                try await restarted.admitMembers()
                 #expect(try await !EncryptionTests.admitsPlain(primary))
 
                 // A copy insists on it as well.

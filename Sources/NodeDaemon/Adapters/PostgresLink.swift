@@ -98,8 +98,9 @@ package final class PostgresLink: Sendable {
 
     /// AG23: the members' addresses, from which the service roles may connect.
     package func admit(_ hosts: [String], onFailure: @escaping @Sendable (NodeEvent) -> Void) {
+        server.setMemberAddresses(hosts)
         Task {
-            do throws(BastionError) { try await server.setMemberAddresses(hosts) } catch {
+            do throws(BastionError) { try await server.admitMembers() } catch {
                 state.withLock { $0.hasMembersToAdmit = true }
                 onFailure(
                     NodeEvent(.error, "postgres.access_rules", "could not write the members into pg_hba.conf", ["error": error.message]))
@@ -120,13 +121,9 @@ package final class PostgresLink: Sendable {
 
     /// A failure was told when it happened: until this succeeds a new member cannot clone, and nothing else changes.
     private func repeatAdmission() async {
-        guard state.withLock({ $0.hasMembersToAdmit }) else { return }
-        do throws(BastionError) {
-            try await server.admitMembers()
-            state.withLock { $0.hasMembersToAdmit = false }
-        } catch {
-            return
-        }
+        // Cleared first, so that the failure of a later change is not forgotten.
+        guard state.withLock({ exchange(&$0.hasMembersToAdmit, with: false) }) else { return }
+        do throws(BastionError) { try await server.admitMembers() } catch { state.withLock { $0.hasMembersToAdmit = true } }
     }
 
     /// Stored passwords may be those of a cluster that was replaced, so they are compared with the primary's once.

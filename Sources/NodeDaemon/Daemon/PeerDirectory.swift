@@ -144,9 +144,8 @@ package final class PeerDirectory: Sendable {
     /// The members that proved the cluster's secret on every connection.
     var provenMembers: Set<MemberID> { parts.withLock { $0 }?.transport.provenMembers ?? [] }
 
-    func setAdmission(removed: Set<MemberID>, featureLevel: UInt32, programLevel: UInt32) {
+    private func raiseLevels(featureLevel: UInt32, programLevel: UInt32) {
         let raised = state.withLock { state -> ClusterID? in
-            state.removed = removed
             state.programLevel = max(state.programLevel, programLevel)
             // After a start the state is an older one for a moment: what was refused stays refused.
             guard featureLevel > state.featureLevel else { return nil }
@@ -204,11 +203,13 @@ package final class PeerDirectory: Sendable {
 extension PeerDirectory {
     /// After the members changed: who was removed, and what the cluster's state needs.
     func refreshAdmission(from driver: NodeDriver) async {
-        let (removed, level, programs) = await driver.look { node in
+        let (level, programs) = await driver.look { node in
             let members = Set(node.raft.membership.members.map(\.rawValue))
             let removed = Set(node.state.tombstones.filter { !members.contains($0.rawValue) })
-            return (removed, node.state.cluster?.features ?? FeatureLevel.first, node.state.featureLevel)
+            // Stored on the core's loop: concurrent callers can resume in any order.
+            self.state.withLock { $0.removed = removed }
+            return (node.state.cluster?.features ?? FeatureLevel.first, node.state.featureLevel)
         }
-        setAdmission(removed: removed, featureLevel: level, programLevel: programs)
+        raiseLevels(featureLevel: level, programLevel: programs)
     }
 }

@@ -12,9 +12,9 @@ actor ConfigurationKeeper: ServerComponent {
     }
 
     let server: LocalServer
-    private var members: [String]
-    /// The addresses that the running server has been told; nil: not known.
-    private var membersInForce: [String]?
+    nonisolated let members: MemberAddresses
+    /// The revision of `members` that the running server has been told; nil: not known.
+    private var revisionInForce: UInt64?
     /// Of the last settings; nil since the start of this process until there are any.
     private var enforcesTLS: Bool?
     /// The operator's files as they were when our parts stood in them.
@@ -28,12 +28,10 @@ actor ConfigurationKeeper: ServerComponent {
 
     init(server: LocalServer) {
         self.server = server
-        members = server.input.memberAddresses
+        members = MemberAddresses(initial: server.input.memberAddresses)
     }
 
-    var areMembersInForce: Bool { membersInForce == members }
-
-    func set(members: [String]) { self.members = members }
+    var areMembersInForce: Bool { revisionInForce == members.revision }
 
     func set(enforcesTLS: Bool) { self.enforcesTLS = enforcesTLS }
 
@@ -87,7 +85,7 @@ actor ConfigurationKeeper: ServerComponent {
     }
 
     func admitMembers() async throws(BastionError) {
-        let wanted = members
+        let revision = members.revision
         guard DataDirectory.version(input.dataDirectory) != nil else { return }
         let layout = try layout()
         // A server starts with the rules of its time; files that are not ours wait for the first settings.
@@ -97,7 +95,7 @@ actor ConfigurationKeeper: ServerComponent {
                 try await query("SELECT pg_reload_conf()", "reload the access rules")
             }
         }
-        membersInForce = wanted
+        revisionInForce = revision
     }
 
     /// Configuration management may write the operator's files anew at any time, without our parts: the line that includes the
@@ -120,7 +118,7 @@ actor ConfigurationKeeper: ServerComponent {
     }
 
     private func configuration(_ layout: ConfigurationLayout) -> LocalConfiguration {
-        var configuration = LocalConfiguration(input: input, layout: layout, members: members, enforcesTLS: enforcesTLS)
+        var configuration = LocalConfiguration(input: input, layout: layout, members: members.current, enforcesTLS: enforcesTLS)
         configuration.syncsSlots = DataDirectory.version(input.dataDirectory)?.syncsSlots ?? false
         configuration.admitsProxies = access?.isEnforced
         configuration.derivedLines = derivedLines
@@ -128,6 +126,6 @@ actor ConfigurationKeeper: ServerComponent {
     }
 
     private func snapshot(of files: [String]) -> Snapshot {
-        Snapshot(files: files, stamps: files.map { FileStamp($0) }, members: members, enforcesTLS: enforcesTLS)
+        Snapshot(files: files, stamps: files.map { FileStamp($0) }, members: members.current, enforcesTLS: enforcesTLS)
     }
 }

@@ -186,15 +186,13 @@ package final class PostgresServer: Sendable {
     /// A joining node takes the secrets over that it got on the peer link.
     package func adopt(secrets: PostgresSecrets) async throws(BastionError) { try await worker.adopt(secrets) }
 
-    /// Who may open replication and rewind connections; written with the next settings.
-    package func setMemberAddresses(_ addresses: [String]) async throws(BastionError) {
-        try await worker.setMembers(addresses)
-    }
+    /// Who may open replication and rewind connections; written by `admitMembers`, or with the next settings.
+    package func setMemberAddresses(_ addresses: [String]) { worker.members.set(addresses: addresses) }
 
     /// After the files of `PostgresSettingsInput.certificate` have changed.
     package func readCertificateAgain() async throws(BastionError) { try await worker.applier.readCertificateAgain() }
 
-    /// Repeats what `setMemberAddresses` could not finish.
+    /// Puts the latest addresses of `setMemberAddresses` in force.
     package func admitMembers() async throws(BastionError) { try await worker.admitMembers() }
 
     /// Removes quarantined directories older than `days` or whose own time is over, and the oldest while the disk has less room.

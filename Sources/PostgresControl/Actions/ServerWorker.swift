@@ -168,13 +168,9 @@ actor ServerWorker: ServerComponent {
         }
     }
 
-    /// AG23: from now on these may connect with the service roles. Files that are not ours yet are left as they are.
-    func setMembers(_ addresses: [String]) async throws(BastionError) {
-        await configuration.set(members: addresses)
-        try await admitMembers()
-    }
+    nonisolated var members: MemberAddresses { configuration.members }
 
-    /// Does nothing when the members' addresses are in force; repeated until they are.
+    /// AG23: does nothing when the members' addresses are in force. Files that are not ours yet are left as they are.
     func admitMembers() async throws(BastionError) {
         guard await !configuration.areMembersInForce else { return }
         await take()
