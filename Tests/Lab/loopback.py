@@ -221,11 +221,30 @@ postgresql: {{bin_dir: {cluster.programs}, data_dir: {self.data}, port: {self.po
         return found
 
     def lose_power(self):
-        """Stopped first, so that nobody sees another die and reacts."""
-        for number in (signal.SIGSTOP, signal.SIGKILL):
-            for process in self.processes():
-                send(process, number)
-        wait(f"the end of {self.name}", 10, lambda: not self.processes())
+        """Stopped first, so that nobody sees another die and reacts. Both signals are repeated: a process can fork before it gets one."""
+        stopped = set()
+
+        def are_all_stopped():
+            found = set(self.processes()) - stopped
+            for process in found:
+                send(process, signal.SIGSTOP)
+            stopped.update(found)
+            return not found
+
+        def have_all_ended():
+            left = self.processes()
+            for process in left:
+                send(process, signal.SIGKILL)
+            return not left
+
+        wait(f"the processes of {self.name} are stopped", 10, are_all_stopped, interval=0)
+        for process in stopped:
+            send(process, signal.SIGKILL)
+        try:
+            wait(f"the end of {self.name}", 10, have_all_ended)
+        except Failure as failure:
+            left = run("ps", "-o", "pid,stat,wchan,args", "-p", ",".join(map(str, self.processes())), check=False)
+            raise Failure(f"{failure}\n{left}") from None
 
 
 class Cluster:
