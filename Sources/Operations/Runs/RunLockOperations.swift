@@ -38,9 +38,10 @@ package enum RunLockOperation: CatalogueOperation {
         let now = Int64((Timestamp.seconds(await context.gateway.view().capturedAt) ?? 0) * 1000)
         _ = try await context.submit(
             .acquireLock(RunLock(runID: input.runID, runbook: input.runbook, node: input.node, holder: input.holder, at: now)))
-        // The number is the entry's index, which this node knows as soon as it has applied it.
+        // The number is the entry's index, which this node knows as soon as it has applied it. A node that is catching up first sees
+        // earlier acquisitions by the same run; the start time identifies this one.
         let lock = await ViewWatch.first(of: context.gateway, limit: .seconds(10)) { view in
-            view.lock(ofRun: input.runID).flatMap { $0.fencing == before ? nil : $0 }
+            view.lock(ofRun: input.runID).flatMap { $0.startedAt == now && $0.fencing != before ? $0 : nil }
         }
         guard let lock else { throw BastionError(.timeout, "the lock was asked for, but is not seen on this node") }
         return Output(runID: input.runID, fencing: lock.fencing)
