@@ -54,8 +54,3 @@ final class JournalUploader {
         note("note: for now this run can be continued only on this machine (\(reason))")
     }
 }
-
-extension ErrorCode {
-    /// An election or a restart of the daemon causes it, and ends by itself.
-    var isTransient: Bool { [.unavailable, .noLeader, .notLeader, .timeout].contains(self) }
-}

@@ -1,5 +1,4 @@
 import ClusterModel
-import Digests
 import Glibc
 import LocalNode
 import Operations
@@ -272,7 +271,7 @@ final class LiveWorld: RunWorld {
             ("run_id", .string(lock.runID)), ("runbook", .string(lock.runbook)), ("holder", .string(summary.user)),
             ("node", .optional(lock.node)),
         ])
-        switch await invoke("run.lock", input, context: nil, timeout: .seconds(15), key: nil) {
+        switch await invoke(lockOperation: "run.lock", input: input, timeout: .seconds(15)) {
         case .failure(let error): return error
         case .success(let answer):
             fencing = answer["fencing"]?.integer.flatMap { UInt64(exactly: $0) }
@@ -281,6 +280,14 @@ final class LiveWorld: RunWorld {
             await record()
             return nil
         }
+    }
+
+    /// A run can take or release its own lock twice without harm. An offline run does not wait: it expects no working cluster.
+    private func invoke(lockOperation: String, input: JSONValue, timeout: Duration) async -> Result<JSONValue, BastionError> {
+        let console = means.console
+        var retry = TransientRetry(signals: console.signals) { console.note("lock: \(VisibleText.line($0.message)); retrying") }
+        if lockRequest?.isOffline == true { retry.timeout = .zero }
+        return await retry.result { await invoke(lockOperation, input, context: nil, timeout: timeout) }
     }
 
     /// Every 10 s, for as long as the run lives.
@@ -313,7 +320,7 @@ final class LiveWorld: RunWorld {
         }
         heartbeat?.cancel()
         guard fencing != nil else { return }
-        if case .failure = await invoke("run.release", RunInputs.identifying(runID: runID), context: nil, timeout: .seconds(10)) {
+        if case .failure = await invoke(lockOperation: "run.release", input: RunInputs.identifying(runID: runID), timeout: .seconds(10)) {
             means.console.note(EndedRunCleanup.releaseWarning(runID: runID))
         }
         fencing = nil
@@ -381,16 +388,6 @@ protocol ManualHands: Sendable {
     func perform(_ call: OperationInvocation) async -> Result<JSONValue, BastionError>
     /// Arguments as this cluster needs them.
     func completed(_ call: OperationInvocation) -> OperationInvocation
-}
-
-/// Keys as daemons take them.
-enum RunKey {
-    /// `run-id/step/item` with points for the slashes, which no id contains; a long one is shortened by its hash.
-    static func wire(_ key: String) -> RequestID? {
-        let plain = String(key.map { $0 == "/" ? "." : $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) ? $0 : "_" })
-        if plain.utf8.count <= 128, plain == key.replacing("/", with: ".") { return RequestID(plain) }
-        return RequestID("\(plain.prefix(60))-\(SHA256.hex(key).prefix(40))")
-    }
 }
 
 /// A call of a daemon; runbooks have calls of their own.

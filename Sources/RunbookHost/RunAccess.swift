@@ -112,10 +112,13 @@ package struct StateFetcher: Sendable {
         return try await connect(nil).invoke(call).get()
     }
 
+    func result(of operation: String, input: JSONValue) async -> Result<JSONValue, BastionError> {
+        do throws(BastionError) { return .success(try await ask(operation, input)) } catch { return .failure(error) }
+    }
+
     func state() async throws(BastionError) -> JSONValue {
         if case .remote(let runNode) = offline { return try await runNode.state() }
-        let answer: Result<JSONValue, BastionError>
-        do throws(BastionError) { answer = .success(try await ask("state.export", .object([]))) } catch { answer = .failure(error) }
+        let answer = await result(of: "state.export", input: .object([]))
         guard case .here(let local) = offline else { return try answer.get() }
         return try await local.completed(answer).get()
     }

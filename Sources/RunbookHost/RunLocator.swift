@@ -55,17 +55,12 @@ struct RunLocator {
     ///
     /// - Parameter isRequired: There is no local journal, so an election is waited for, and a failure is an error.
     private func clusterJournal(runID: String, isRequired: Bool) async throws(BastionError) -> [String] {
-        let deadline: ContinuousClock.Instant = .now + .seconds(15)
-        while true {
-            do throws(BastionError) {
-                let reply: JSONValue = try await daemon.ask("run.journal", RunInputs.identifying(runID: runID))
-                return try JSONText.decode(RunJournalOperation.Output.self, from: reply).lines
-            } catch {
-                // A daemon of an older version does not know the operation.
-                guard isRequired, error.code != .notFound else { return [] }
-                guard error.code.isTransient, ContinuousClock.now < deadline else { throw error }
-            }
-            do { try await Task.sleep(for: .milliseconds(250)) } catch { return [] }
+        let retry = isRequired ? TransientRetry() : TransientRetry(timeout: .zero)
+        let reply = await retry.result { await daemon.result(of: "run.journal", input: RunInputs.identifying(runID: runID)) }
+        do throws(BastionError) { return try JSONText.decode(RunJournalOperation.Output.self, from: try reply.get()).lines } catch {
+            // A daemon of an older version does not know the operation.
+            guard isRequired, error.code != .notFound else { return [] }
+            throw error
         }
     }
 

@@ -1,7 +1,8 @@
-"""A runner dies after it has journaled its end, and before it has told the cluster."""
+"""The lock of a run, when its runner dies at the very end or its daemon restarts."""
 
 import json
 import re
+import subprocess
 
 import pytest
 from Lab import expect, wait
@@ -10,6 +11,15 @@ from Lab.loopback import LONG_LEASE
 from Lab.marks import loopback, short
 
 pytestmark = [loopback, pytest.mark.runbooks]
+
+LOCKS_THE_PRIMARY = """\
+apiVersion: pgbastion.io/v1
+kind: Runbook
+metadata: { name: inspect, title: Inspect the primary, description: Waits for the operator., risk: disruptive }
+lock: "node:${state.primary.name}"
+steps:
+  - { id: work, manual: { instructions: Inspect it., timeout: 1h }, undo: none }
+"""
 
 
 def post(node, operation, **fields):
@@ -79,3 +89,44 @@ def test_journal_gives_the_outcome_without_a_daemon(lab):
     for field in ("id", "status", "exit_status", "step", "message"):
         expect(listed[field] == summary[field], f"the journal has another {field} than the cluster: {listed}, not {summary}")
     expect(summary["started_at"] < listed["ended_at"] <= summary["ended_at"], f"the end time of {listed} is wrong")
+
+
+@short
+def test_resume_waits_for_a_restarting_daemon(lab):
+    cluster = lab.cluster(extra=LONG_LEASE)
+    node = cluster.nodes[0]
+    cluster.start()
+    held = node.pgbastion("runbook", "run", "maintenance-window", "-p", "reason=test", "--yes", check=False)
+    expect(held.returncode == 7, f"exit status {held.returncode}: {held.stderr}")
+    (summary,) = node.operation("run.list")["runs"]
+    node.stop_daemon()
+    log = cluster.directory / "resume.log"
+    with log.open("w") as output:
+        command = [cluster.program, "runbook", "resume", summary["id"], "--ack", "work", "--yes", "--config", node.configuration]
+        resumed = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    wait("the run asks for its lock", 30, lambda: "lock: " in log.read_text())
+    node.start()
+    expect(resumed.wait(timeout=120) == 0 and log.read_text().count("; retrying") == 1, log.read_text())
+    wait("the lock is released", 10, lambda: node.operation("run.list").get("locks") == [])
+
+
+@short
+def test_lock_that_depends_on_the_state_needs_a_daemon(lab):
+    cluster = lab.cluster(extra=LONG_LEASE)
+    node = cluster.nodes[0]
+    cluster.start()
+    directory = cluster.directory / "runbooks"
+    directory.mkdir()
+    (directory / "inspect.yaml").write_text(LOCKS_THE_PRIMARY)
+    held = node.pgbastion("runbook", "run", "inspect", "--dir", directory, "--yes", check=False)
+    expect(held.returncode == 7, f"exit status {held.returncode}: {held.stderr}")
+    (summary,) = node.operation("run.list")["runs"]
+    resume = ("runbook", "resume", summary["id"], "--dir", directory, "--ack", "work", "--yes")
+    node.stop_daemon()
+    refused = node.pgbastion(*resume, check=False)
+    output = refused.stdout + refused.stderr
+    expect(refused.returncode != 0 and "lock: no daemon answered" in output and "retrying" not in output, output)
+    node.start()
+    cluster.wait_until_healthy()
+    expect([lock["node"] for lock in node.operation("run.list")["locks"]] == [node.name], "the lock has changed")
+    expect(node.pgbastion(*resume, check=False).returncode == 0, "the run cannot be resumed")

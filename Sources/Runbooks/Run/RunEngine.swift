@@ -91,16 +91,16 @@ package final class RunEngine {
 
     private func acquireLock() async throws(RunStop) -> BastionError? {
         let state = try await freshState(nil)
+        let (lock, isOffline) = (order.main.runbook.effectiveLock, order.main.runbook.metadata.scope == .offline)
+        // Safety: without the state, the run would lock a node called "unknown" once a daemon answers.
+        if let error = state.error, !isOffline, lock.references.contains(where: { $0.root == .state }) { return error }
         var frame = RunFrame(runbook: order.main.runbook, params: order.params)
         frame.vars = RunMemory.map(memory.vars[""])
-        let text = frame.scope(state.value ?? .object([]), run: runValue).text(of: order.main.runbook.effectiveLock)
+        let text = frame.scope(state.value ?? .object([]), run: runValue).text(of: lock)
         guard text != "none" else { return nil }
         let node = text.hasPrefix("node:") ? String(text.dropFirst(5)) : nil
         return try await halting { () async throws(RunHalt) in
-            try await world.acquireLock(
-                LockRequest(
-                    runID: order.runID, runbook: order.main.name, node: node,
-                    isOffline: order.main.runbook.metadata.scope == .offline))
+            try await world.acquireLock(LockRequest(runID: order.runID, runbook: order.main.name, node: node, isOffline: isOffline))
         }
     }
 
