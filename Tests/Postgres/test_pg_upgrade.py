@@ -221,15 +221,18 @@ def manual(cluster):
         file.write(PRIVATE_SOCKETS)
     link(cluster, old, first.data)
     first.configuration.write_text(first.configuration.read_text().replace(f" {cluster.programs},", f" {cluster.new_programs},"))
-    for node in cluster.nodes:
-        node.start()
+    first.start()
+    second.start()
     wait("status names the way", 60, lambda: "resume --accept-primary node1" in first.pgbastion("status", check=False).stdout)
     advice = first.pgbastion("doctor", "postgres", check=False).stdout
     expect("--accept-primary node1" in advice and "move it aside" not in advice, f"doctor advises: {advice}")
     expect_refusal(first.pgbastion("resume", "--yes", check=False), "pg_upgrade")
+    # The replica that is to keep the old version has not reported yet when the command begins.
+    third.start()
     run_page(cluster, "After pg_upgrade by hand")
     cluster.verify(cluster.new_version, [first, second])
-    expect(first.ask("SHOW work_mem") == "7MB" and third.postmaster() is None, "the settings or the way back are lost")
+    expect(first.ask("SHOW work_mem") == "7MB", "the settings are lost")
+    expect(cluster.upgrade(first).get("retained") == third.name and third.postmaster() is None, "node3 does not keep the old version")
 
 
 def runbook(cluster):

@@ -59,11 +59,9 @@ package enum ResumeOperation: CatalogueOperation {
         _ named: NodeName, input: Input, in context: OperationContext
     ) async throws(BastionError) -> PauseOutput {
         let deadline = ContinuousClock.now + (context.waitLimit ?? .zero)
-        // After the timeout the Raft leader's refusal says what is missing.
+        // After the timeout the Raft leader decides with the reports that it has.
         _ = await ViewWatch.first(of: context.gateway, limit: min(deadline - .now, startupTimeout)) { view in
-            let members = view.nodes.filter { $0.kind == .data && view.peer(named: $0.name) != nil }
-            let haveReported = view.raft.leader != nil && !members.isEmpty && members.allSatisfy { $0.lsn != nil }
-            return view.barrier == nil || haveReported ? view : nil
+            hasReports(toAccept: named, in: view) ? view : nil
         }
         let node = input.preferNewest == true ? newest(in: await context.gateway.view(), preferring: named) : named
         var output = try await PauseOutput.change(.acceptPrimary(node, assumeDead: input.assumeDead ?? []), active: false, in: context)
@@ -72,7 +70,21 @@ package enum ResumeOperation: CatalogueOperation {
             view.primary?.phase == "serving" ? view : nil
         }
         output.summary += serving == nil ? "; it does not accept writes yet: see `pgbastion status`" : " and accepts writes"
+        if let upgrade = await context.gateway.view().postgresUpgrade, upgrade.mode == nil, !upgrade.isClosed, upgrade.retained == nil {
+            output.summary += "; no replica keeps the old version, so the upgrade cannot be rolled back"
+        }
         return output
+    }
+
+    /// The Raft leader compares the nodes' data, and after a manual `pg_upgrade` it chooses the replica that keeps the old version.
+    /// It cannot consider a node that has not reported yet.
+    package static func hasReports(toAccept node: NodeName, in view: ClusterView) -> Bool {
+        let members = view.nodes.filter { $0.kind == .data && view.peer(named: $0.name) != nil }
+        guard view.raft.leader != nil, !members.isEmpty else { return false }
+        guard view.barrier == nil else { return members.allSatisfy { $0.lsn != nil } }
+        let silent = members.filter { $0.systemIdentifier == nil || $0.state == "unreachable" }.map(\.name)
+        // Only the node's own report shows whether it was upgraded.
+        return view.manuallyUpgradedNode == nil ? !silent.contains(node) : silent.isEmpty
     }
 
     /// A server that is writable already, else the one with the most WAL. The Raft leader checks the choice as any other.
