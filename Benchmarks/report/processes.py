@@ -5,6 +5,7 @@ import ctypes
 import encodings.idna  # Looked for with the first name of a host: then this Python may be out of reach (`become`).
 import glob
 import itertools
+import math
 import os
 import pwd
 import signal
@@ -157,9 +158,17 @@ def kill(processes):
 
 
 def end_all():
-    """Ends every descendant of this process. PostgreSQL gets a moment to give its memory back."""
-    began = time.monotonic()
+    """Ends every descendant of this process. PostgreSQL gets a moment to give its memory back.
+
+    Thousands of backends can take long to exit, so the timeout counts from the last time that their number fell.
+    """
+    began = last_progress = time.monotonic()
+    fewest = math.inf
     while running := below(os.getpid()):
+        if len(running) < fewest:
+            fewest, last_progress = len(running), time.monotonic()
+        elif time.monotonic() - last_progress > 20:
+            raise Failure(f"{len(running)} processes do not end, among them {running[:10]}")
         servers = [process for process in running if is_server(process)]
         for process in set(running) - set(servers):
             send(process, signal.SIGKILL)
@@ -167,8 +176,6 @@ def end_all():
             send(process, signal.SIGCONT)
             send(process, signal.SIGQUIT if time.monotonic() - began < 5 else signal.SIGKILL)
         collect()
-        if time.monotonic() - began > 20:
-            raise Failure(f"these processes do not end: {running}")
         time.sleep(0.05)
     collect()
 
