@@ -1,6 +1,6 @@
 # The image pgbastion:VERSION: Debian, the programs of PostgreSQL and pgbastion's package. See docs/container.md.
 # Build it from the root of the source tree:
-#   docker build -f packaging/Dockerfile -t pgbastion:1.2.0 .
+#   docker build -f packaging/Dockerfile -t pgbastion:1.3.0 .
 
 FROM swift:6.3-bookworm AS build
 RUN apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends make git

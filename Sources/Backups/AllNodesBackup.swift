@@ -39,11 +39,8 @@ package struct AllNodesBackup: Sendable {
                 (row.id, row.path, row.copies) = (stored.id, stored.path, stored.copies)
                 output.warnings += stored.warnings.map { "\(node): \($0)" }
             } catch {
-                // An older daemon does not know the request.
-                let isOlder = [.invalidData, .notFound].contains(error.code)
-                let reason = error.oneLine + (isOlder ? " (--all-nodes needs this version on every node)" : "")
-                row.error = reason
-                output.warnings.append("\(node): \(reason)")
+                row.error = error.oneLine
+                output.warnings.append("\(node): \(error.oneLine)")
                 failures.append(error)
             }
             output.nodes.append(row)

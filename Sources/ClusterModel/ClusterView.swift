@@ -61,7 +61,7 @@ package struct ClusterView: Sendable, Codable, Hashable {
     package var plans: [PlannedChange]?
     /// What only an operator can repair; nil if there is nothing.
     package var hints: [RecoveryHint]?
-    /// The committed `FeatureLevel`; nil from version 1.0.0.
+    /// The committed `FeatureLevel`; nil without a cluster.
     package var featureLevel: UInt32?
     /// The level that `upgrade finalize` would commit now; nil if it would change nothing or be refused.
     package var availableFeatureLevel: UInt32?

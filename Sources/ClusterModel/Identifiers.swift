@@ -43,9 +43,6 @@ package struct NodeName: Hashable, Comparable, Sendable, TextCoded, CodingKeyRep
         return bytes.allSatisfy { isWord($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "_") }
     }
 
-    /// Programs below `FeatureLevel.nodeNames` can decode no other name.
-    package var isDNSLabel: Bool { !rawValue.contains { $0 == "." || $0 == "_" || $0.isUppercase } }
-
     /// The name of this node's physical replication slot. Patroni gives a member's slot the same one.
     package var slotName: String { String(rawValue.lowercased().map { $0 == "-" || $0 == "." ? "_" : $0 }) }
     package var description: String { rawValue }

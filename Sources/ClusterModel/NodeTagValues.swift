@@ -108,14 +108,10 @@ package struct NodeTagValues: Sendable, Codable, Hashable {
         return result == NodeTagValues() ? nil : result
     }
 
-    /// The tags that a cluster state at this feature level can hold.
-    package func replicated(at featureLevel: UInt32) -> NodeTagValues {
+    /// The tags that the cluster state holds.
+    package var replicated: NodeTagValues {
         var result: NodeTagValues = self
         result.custom = nil
-        if featureLevel < FeatureLevel.nostream { result.nostream = nil }
-        if featureLevel < FeatureLevel.nodeNames, let text = replicatefrom, let source = NodeName(text), !source.isDNSLabel {
-            result.replicatefrom = nil
-        }
         return result
     }
 

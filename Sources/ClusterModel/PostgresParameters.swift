@@ -43,7 +43,7 @@ package enum PostgresParameterRules {
     /// Whether the cluster state can hold `name` from `FeatureLevel.settingScopes` on.
     package static func isManageable(name: String) -> Bool { isName(name) && [.cluster, .privileged].contains(SettingScope(name: name)) }
 
-    /// The settings that need an override and that older versions manage as well.
+    /// The settings that need an override and that `SpellingRule` allows as well.
     package static let archiving: Set<String> = ["archive_command", "archive_library", "restore_command"]
 
     /// Lists of libraries. A missing one stops the server from starting, or every session.

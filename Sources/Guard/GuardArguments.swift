@@ -18,6 +18,8 @@ package struct GuardArguments: Sendable, Hashable {
     package var watchdog: WatchdogSettings?
     /// LE13; also told with the greeting.
     package var suspensionTimeout: Duration?
+    /// What the guard tells its daemon; it is not on the command line, because it must be that of the running program.
+    package var programVersion: String?
 
     package init(
         stateDirectory: String, runDirectory: String, dataDirectory: String, clusterID: ClusterID? = nil,

@@ -14,6 +14,8 @@ package final class GuardClient: Sendable {
     package let dataDirectory: String
     /// What the guard was not permitted to do at its start, for `doctor`; empty when all is well.
     package let limitations: [String]
+    /// The version of the guard's program; nil for 1.2.0 and earlier.
+    package let programVersion: String?
 
     private let socket: GuardSocket
     /// The guard itself, safe against its number being used anew; -1 when the kernel has no pidfd.
@@ -107,6 +109,7 @@ package final class GuardClient: Sendable {
         incarnation = welcome.status.incarnation
         dataDirectory = welcome.dataDirectory
         limitations = welcome.limitations
+        programVersion = welcome.programVersion
         guardPidfd = welcome.processID == getpid() ? -1 : pgb_pidfd_open(welcome.processID)
         state = Mutex(State(status: welcome.status))
     }

@@ -294,7 +294,8 @@ final class GuardLoop {
             _ = pgb_epoll_modify(epoll, socket.descriptor, PGB_EPOLLIN, Source.connection.rawValue)
             let welcome = GuardWelcome(
                 version: GuardWire.version, instant: SystemClock.now(), processID: getpid(),
-                dataDirectory: arguments.dataDirectory, limitations: limitations, status: core.status)
+                dataDirectory: arguments.dataDirectory, limitations: limitations, status: core.status,
+                programVersion: arguments.programVersion)
             if !socket.send(GuardMessage.welcome(welcome)) { drop(&connection) }
         }
     }

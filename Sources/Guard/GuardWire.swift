@@ -36,6 +36,8 @@ struct GuardWelcome: Sendable, Codable {
     /// What the guard was not permitted to do at its start, for `doctor`.
     var limitations: [String]
     var status: GuardStatus
+    /// The version of the guard's program; nil from 1.2.0 and earlier.
+    var programVersion: String?
 }
 
 enum GuardWire {

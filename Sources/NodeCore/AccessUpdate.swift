@@ -9,7 +9,7 @@ package struct AccessUpdate: Sendable, Hashable {
         package var digest: String?
     }
 
-    /// The data nodes, without those of older versions.
+    /// The data nodes.
     package var servers: [Server] = []
     /// Of all members, this node included.
     package var memberHosts: [String] = []
@@ -27,10 +27,8 @@ package struct AccessUpdate: Sendable, Hashable {
 
     init(state: ClusterState, reports: ReportStore, identity: NodeIdentity, isReplayed: Bool) {
         let members: [NodeRecord] = state.memberNodes
-        servers = members.filter { $0.kind == .data }.compactMap { node in
-            let report: NodeReport? = reports[node.name]?.report
-            guard report.map({ $0.programLevel ?? 0 >= FeatureLevel.accessRules }) ?? true else { return nil }
-            return Server(endpoint: PeerEndpoint(node), digest: report?.facts?.access?.digest)
+        servers = members.filter { $0.kind == .data }.map {
+            Server(endpoint: PeerEndpoint($0), digest: reports[$0.name]?.report.facts?.access?.digest)
         }
         memberHosts = members.map(\.host)
         isCurrent = isReplayed && members.contains { $0.memberID == identity.memberID }

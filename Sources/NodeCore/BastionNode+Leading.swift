@@ -84,7 +84,7 @@ extension BastionNode {
     ///
     /// - Returns: Whether one was proposed.
     private mutating func proposeAuthority() -> Bool {
-        guard let offer = offeredAuthority, let cluster = state.cluster, cluster.features >= FeatureLevel.proof,
+        guard let offer = offeredAuthority, state.requiresProof,
             state.authority?.certificate == offer.replaces, !proposals.hasPendingPolicyCommand
         else { return false }
         proposeBlockingPolicy(.setAuthority(offer), rules: ["RA23"])

@@ -6,7 +6,7 @@ import RaftCore
 extension BastionNode {
     /// - Returns: Whether something was proposed.
     mutating func carryOutPlans() -> Bool {
-        guard state.knowsPlans, planSchedule.beginRound(appliedIndex: raft.appliedIndex) else { return false }
+        guard planSchedule.beginRound(appliedIndex: raft.appliedIndex) else { return false }
         let due = state.openPlans.filter { $0.at <= wallTime }
         guard !due.isEmpty else { return false }
         let begun = due.map { (plan: $0, steps: $0.steps(in: state)) }

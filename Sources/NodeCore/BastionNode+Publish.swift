@@ -69,23 +69,6 @@ extension BastionNode {
     /// The digest at the mark of this index; nil: not, or not yet, known.
     package func mark(at index: UInt64) -> StateMark? { stateMarks.mark(at: index) }
 
-    /// Refuses a request before it is forwarded, because a Raft leader of an older version could not even decode it.
-    package func versionRefusal(of request: ClusterRequest) -> BastionError? {
-        switch request {
-        case .plan: UpgradeReadiness.refusalOfPlans(in: state)
-        case .tag(_, let set, let removed):
-            UpgradeReadiness.refusalOfTags(in: state)
-                ?? UpgradeReadiness.refusal(requiring: FeatureLevel.required(toSet: set, removing: removed), committed: state.featureLevel)
-        case .finalizeUpgrade: observed.upgradeReadiness.finalizeRefusal
-        case .demoteToStandby: UpgradeReadiness.refusal(requiring: FeatureLevel.demotion, committed: state.featureLevel)
-        case .appendJournal: UpgradeReadiness.refusal(requiring: FeatureLevel.journals, committed: state.featureLevel)
-        case .upgradePostgres: UpgradeReadiness.refusal(requiring: FeatureLevel.postgresUpgrade, committed: state.featureLevel)
-        case .setAccessRules, .enforceAccessRules, .rotateSecrets:
-            UpgradeReadiness.refusal(requiring: FeatureLevel.accessRules, committed: state.featureLevel)
-        default: nil
-        }
-    }
-
     package var leaderName: NodeName? { state.name(of: raft.leader) }
 
     /// The leader as this node knows it.

@@ -139,7 +139,7 @@ extension BastionNode {
         case .settleLeaseWait(let milliseconds):
             if raft.role == .leader { ledger?.settled(milliseconds: milliseconds) }
         // The shell asks again whom to let in when it is told the members.
-        case .raiseFeatures, .requirePrograms, .finalizeUpgrade, .beginRotation: publisher.invalidatePeers()
+        case .raiseFeatures, .finalizeUpgrade, .beginRotation: publisher.invalidatePeers()
         case .digestMark(let id):
             effects.append(.digest(state, index: index.rawValue))
             if stateMarks.removeAwaitedArchive(id: id) { handOutState(id, at: index) }
@@ -222,7 +222,7 @@ extension BastionNode {
         _ command: ClusterCommand, rules: [String] = [], evidence: DecisionEvidence? = nil, actor: String = DecisionRecord.policy,
         requestID: RequestID? = nil, trace: RequestID? = nil, reason: String? = nil, reply: PendingProposal.Reply? = nil
     ) -> LogIndex? {
-        let raisesLevel = command.establishedLevel > state.featureLevel
+        let raisesLevel: Bool = if case .finalizeUpgrade(let level) = command { level > FeatureLevel.floor } else { false }
         // RA20: an older member would halt on the entry.
         if let refusal = UpgradeReadiness.refusal(requiring: command.requiredLevel, committed: state.featureLevel)
             ?? (raisesLevel ? membershipChanges.refusalOfLevelRaise : nil)

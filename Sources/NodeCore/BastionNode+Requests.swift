@@ -178,8 +178,7 @@ extension BastionNode {
     /// `--dry-run`: the change happens to a copy of this node, which is thrown away. So the checks are those of the change itself and
     /// of the state, and nothing can be proposed.
     ///
-    /// A follower answers as well, from what the leader told it: for a client that forbids forwarding, and beside a leader of a
-    /// release that does not know rehearsals.
+    /// A follower answers as well, from what the leader told it: for a client that forbids forwarding.
     private func rehearse(_ request: ClusterRequest, id: UInt64, _ m: RequestMetadata, _ peer: PeerIdentity?) -> Result<
         ClusterReply, BastionError
     > {

@@ -18,7 +18,9 @@ struct ClusterObservation {
 
     var factCollector: FactCollector { FactCollector(observed: self, now: now) }
     var changeChecks: ChangeChecks { ChangeChecks(facts: factCollector.facts) }
-    var upgradeReadiness: UpgradeReadiness { UpgradeReadiness(state: state) { currentReport(of: $0, at: now) } }
+    var upgradeReadiness: UpgradeReadiness {
+        UpgradeReadiness(state: state, supportedLevel: identity.programLevel) { currentReport(of: $0, at: now) }
+    }
     var manualUpgrade: ManualUpgrade? { ManualUpgrade(state: state) { currentReport(of: $0, at: now) } }
     var freshLeaderReport: ClusterReport? { reports.freshLeaderReport(term: raft.term, now: now) }
 
@@ -29,9 +31,6 @@ struct ClusterObservation {
     func fresh(_ node: NodeName) -> NodeReport? {
         reports[node].flatMap { now.since($0.at) <= settings.reportMaxAge ? $0.report : nil }
     }
-
-    /// Before the upgrade is finalized, only the node's report has it.
-    func site(of node: NodeRecord) -> String? { state.featureLevel >= FeatureLevel.sites ? node.site : reports[node.name]?.report.site }
 
     /// Like `fresh`, but allows for the age that a report gains when the Raft leader relays it to a follower.
     func currentReport(of node: NodeName, at now: ClockStamp) -> NodeReport? {

@@ -47,7 +47,7 @@ struct FactCollector {
         facts.isVoter = observed.raft.membership.voters.contains(server)
         facts.isInContact = observed.contact(with: server) == .answers
         facts.isStreaming = report?.isStreaming == true
-        facts.site = observed.site(of: record)
+        facts.site = record.site
         facts.isTaggedNosync = record.tags.nosync
         facts.taggedUpstream = record.tags.replicatefrom.flatMap { $0 == state.primary?.node ? $0 : taggedUpstream(of: record) }
         facts.failoverPriority = record.tags.priority / 100

@@ -18,7 +18,7 @@ package struct NodeIdentity: Sendable, Hashable {
     package var version: String
     /// `http://HOST:PORT` of this node's API.
     package var apiURL: String?
-    /// RA20. The simulator lowers it to stand in for an older program.
+    /// RA20. The simulator changes it to stand in for other releases.
     package var programLevel: UInt32 = FeatureLevel.supported
     package init(
         name: NodeName, memberID: MemberID, daemon: DaemonIncarnation, host: String, raftPort: Int, postgresPort: Int,

@@ -80,7 +80,7 @@ package struct RestoreBootstrap: Sendable {
         let hasData = configuration.postgresql?.dataDirectory.map(DataRestore.hasData) ?? false
         let runbooks = isRebuilt ? source.files.runbooks(besideConfiguration: site.configurationPath) : []
         let kept = runbooks.filter { $0.exists && Files.text(of: $0.path) != $0.text }
-        let others = source.state.memberNodes.filter { $0.name != site.node && input.voters?.contains($0.name.rawValue) ?? true }
+        let others = source.state.memberNodes.filter { $0.name != site.node }
         return Plan(
             source: source, movesTo: site.swap.exists ? site.swap.sibling("pre-restore", time.compact) : nil, time: time,
             warnings: warnings(answers),
@@ -101,10 +101,9 @@ package struct RestoreBootstrap: Sendable {
                 hint: "restore the right backup, or correct cluster.name in \"\(site.configurationPath)\"")
         }
         let here = site.node.rawValue
-        guard input.node ?? here == here, input.voters?.contains(here) ?? true else {
+        guard input.node ?? here == here else {
             throw refusal(
-                .preconditionFailed, "other_node", "this is node \"\(here)\", and the restore is meant for another one",
-                detail: "node: \(input.node ?? "-"), voters: \(input.voters?.joined(separator: ", ") ?? "-")",
+                .preconditionFailed, "other_node", "this is node \"\(here)\", and the restore is meant for \"\(input.node ?? here)\"",
                 hint: "run it on the node that is to be the first voter")
         }
         let members = source.state.memberNodes.map(\.name)
@@ -133,14 +132,14 @@ package struct RestoreBootstrap: Sendable {
     private func warnings(_ answers: [MemberProbe.Answer]) -> [String] {
         var list = source.archive.warnings + node.warnings
         let age = Duration.milliseconds(wallClock() - source.manifest.createdAt.seconds * 1000)
-        if age > configuration.backup.maxAge, input.allowOlder != true {
+        if age > configuration.backup.maxAge {
             list.append("the backup is \(RecoveryText.age(age)) old; backup.max_age is \(RecoveryText.age(configuration.backup.maxAge))")
         }
         if source.manifest.source.mode == .stale {
             list.append("the backup was made without a Raft leader (--stale): it may lack the newest changes")
         }
         if source.manifest.source.assumedCommitted { list.append("the backup has entries that were assumed to be committed") }
-        if let newer = source.archive.newerID, input.allowOlder != true { list.append("there is a newer valid backup: \(newer)") }
+        if let newer = source.archive.newerID { list.append("there is a newer valid backup: \(newer)") }
         let silent = answers.filter { $0.hello == nil }.map(\.name)
         if !silent.isEmpty { list.append("not reached: \(silent.joined(separator: ", ")); make sure that pgbastion is stopped there") }
         if configuration.postgresql?.dataDirectory == nil { list.append("this node has no PostgreSQL: it is a witness") }

@@ -50,7 +50,6 @@ final class JournalUploader {
         if error.checks.first?.id == "journal.contiguous" { uploadedCount = 0 }
         guard !error.code.isTransient, !hasWarned else { return }
         hasWarned = true
-        let reason: String = error.code == .notFound ? "the daemon is of an older version" : error.message
-        note("note: for now this run can be continued only on this machine (\(reason))")
+        note("note: for now this run can be continued only on this machine (\(error.message))")
     }
 }

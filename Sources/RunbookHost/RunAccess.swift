@@ -15,7 +15,7 @@ struct RunAccess: Sendable {
     let states: StateFetcher
     private let runner: RunbookRunner
 
-    /// - Parameter state: If it is known already, it tells the local node's cluster and version.
+    /// - Parameter state: If it is known already, it tells the local node's cluster.
     init(runner: RunbookRunner, runNode: RunNode, isOffline: Bool, state: JSONValue? = nil) throws(BastionError) {
         var local = runner.localExecutor(runner.siteConfiguration ?? runner.configurationPath)
         var connect = runner.connect
@@ -24,10 +24,7 @@ struct RunAccess: Sendable {
                 throw BastionError(.usage, "the run works on the machine of \(node)", hint: "pass --ssh")
             }
             let locator = MachineLocator(destinations: ssh, console: runner.console, states: state.map { [$0] } ?? [])
-            let version: SemanticVersion? = locator.entry(of: node)?["version"]?.string.flatMap { SemanticVersion($0) }
-            let remote = RemoteRunNode(
-                machine: try locator.machine(node: node, address: address),
-                isOlderVersion: version.map { $0.major == 1 && $0.minor < 2 } ?? false)
+            let remote = RemoteRunNode(machine: try locator.machine(node: node, address: address))
             local.runNode = remote
             if relaysRequests {
                 connect = { [own = connect] context throws(BastionError) in context == nil ? remote : try own(context) }

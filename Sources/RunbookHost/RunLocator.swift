@@ -44,7 +44,7 @@ struct RunLocator {
         return Found(folder: folder, journal: local, cluster: cluster)
     }
 
-    /// nil without a working cluster, or from a daemon of an older version: then only the local journal counts.
+    /// nil without a working cluster: then only the local journal counts.
     private func answer<Output: Decodable>(to operation: String, input: JSONValue) async -> Output? {
         do throws(BastionError) { return try JSONText.decode(Output.self, from: try await daemon.ask(operation, input)) } catch {
             return nil
@@ -58,8 +58,7 @@ struct RunLocator {
         let retry = isRequired ? TransientRetry() : TransientRetry(timeout: .zero)
         let reply = await retry.result { await daemon.result(of: "run.journal", input: RunInputs.identifying(runID: runID)) }
         do throws(BastionError) { return try JSONText.decode(RunJournalOperation.Output.self, from: try reply.get()).lines } catch {
-            // A daemon of an older version does not know the operation.
-            guard isRequired, error.code != .notFound else { return [] }
+            guard isRequired else { return [] }
             throw error
         }
     }

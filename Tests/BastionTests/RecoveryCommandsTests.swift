@@ -191,7 +191,6 @@ import Testing
         let dir = ("dir", JSONValue.string(elsewhere))
         await expect("not_found", 10) { try await step("restore.bootstrap") }
         await expect("other_node", 3) { try await step("restore.bootstrap", [dir, ("node", .string("node2"))]) }
-        await expect("other_node", 3) { try await step("restore.bootstrap", [dir, ("voters", .array([.string("node2")]))]) }
         await expect("invalid_request", 64) { try await step("restore.bootstrap", [dir, ("to", .string("/tmp/x"))]) }
         let all = try await plan {
             $0.dir = elsewhere
@@ -201,22 +200,11 @@ import Testing
             all.next.filter { $0.contains("rejoin") }.map { $0.split(separator: " -c ")[0] } == [
                 "if node2 survived: pgbastion node rejoin node2 127.0.0.2"
             ])
-        let voters = ("voters", JSONValue.array([.string("node1")]))
-        let made = try await step("restore.bootstrap", [dir, ("node", .string("node1")), voters, ("force", .bool(true))])
-        #expect(made["next"]?.elements?.contains { $0.string?.contains("rejoin") == true } == false, "\(made)")
+        let made = try await step("restore.bootstrap", [dir, ("node", .string("node1")), ("assume_dead", .bool(true))])
         let undone = try await step("restore.undo")
         let (restored, put) = (RecoveryOperations.outputs(of: "restore.bootstrap"), RecoveryOperations.outputs(of: "restore.undo"))
         for name in restored { #expect(made[name]?.isNull == false, "\(name)") }
         for name in put { #expect(undone[name]?.isNull == false, "\(name)") }
-    }
-
-    @Test func `a step that means an old archive hears nothing of newer ones`() async throws {
-        try await prepare()
-        let name = try #require(Files.names(in: folder.backups).first { $0.hasSuffix(".tar.gz") && !$0.hasPrefix("latest") })
-        try await store([("assume_committed", .bool(true))])
-        let year = wallClockMilliseconds() + 365 * 86_400_000
-        let warnings = try await plan("\(folder.backups)/\(name)", now: year) { $0.allowOlder = true }.warnings
-        #expect(warnings.allSatisfy { !$0.contains("old") && !$0.contains("newer") }, "\(warnings)")
     }
 
     @Test func `steps give what the linter knows of them`() async throws {

@@ -11,7 +11,6 @@ import Testing
         }
         #expect(NodeName("node-1")?.slotName == "node_1")
         #expect(NodeName("Pg_1.dc")?.slotName == "pg_1_dc")
-        #expect(["node-1", "Node", "a_b", "a.b"].map { NodeName($0)?.isDNSLabel } == [true, false, false, false])
     }
 
     @Test func `a wrong node name in JSON is an error`() throws {

@@ -5,7 +5,7 @@ import Testing
     @Test(arguments: ["search_path", "log_replication_commands", "transaction_timeout", "recovery_prefetch", "wal_sender_timeout"])
     func `RA20 a harmless setting is allowed whatever its spelling, but not by the rule of older versions`(name: String) {
         #expect(SettingScope(name: name) == .cluster)
-        #expect(SpellingRule.refusal(name: name, knowsPlans: true) != nil)
+        #expect(SpellingRule.refusal(name: name, managesArchiving: true) != nil)
     }
 
     @Test func `what runs programs, names files or protects a guarantee keeps its protection`() {

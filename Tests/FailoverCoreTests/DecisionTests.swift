@@ -114,7 +114,7 @@ import Testing
         let bench = StateBench.serving()
         let archive = ClusterCommand.patchPostgresParameters(expectedVersion: nil, set: ["archive_command": "x"], unset: [])
         bench.refuses(archive, "pgconfig.allowed")
-        bench.must(.requirePrograms(level: FeatureLevel.plans))
+        bench.must(.requirePrograms(level: FeatureLevel.archiveSettings))
         bench.must(archive)
         #expect(bench.state.postgresParameters?.values == ["archive_command": "x"])
         bench.refuses(.patchPostgresParameters(expectedVersion: nil, set: ["shared_preload_libraries": "x"], unset: []), "pgconfig.allowed")

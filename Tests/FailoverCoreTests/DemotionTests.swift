@@ -100,11 +100,6 @@ import Testing
         #expect(agent.starts.contains(.startStandby) == (end == 1000))
     }
 
-    @Test func `RA20 its commands need feature level 4`() {
-        #expect(ClusterCommand.startOperation(order).requiredLevel == FeatureLevel.demotion)
-        #expect(ClusterCommand.demoteCluster(operationID: "", end: at(2, 1), divergence: nil).requiredLevel == FeatureLevel.demotion)
-    }
-
     @Test func `only a server with this cluster's history up to its end has everything`() throws {
         let own: [TimelineSwitch] = [TimelineSwitch(timeline: TimelineID(1), switchPoint: LSN(100))]
         func check(

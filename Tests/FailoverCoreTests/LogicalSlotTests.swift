@@ -302,13 +302,4 @@ import Testing
         fenced.reports[name("b")]?.facts?.server?.slots = []
         #expect(fenced.decide().command == nil)
     }
-
-    @Test func `an older program carries nothing`() {
-        var replica = report("b", .replica, lsn: 900)
-        replica.programLevel = nil
-        var primary = server(inRecovery: false, timeline: 2, lsn: 900)
-        primary.slots = [slot("cdc"), slot("pg_16394_sync_16385_7")]
-        let fates = SlotForecast.fates(of: primary, on: replica, under: nil)
-        #expect(fates.map(\.slot) == ["cdc"] && fates.first?.state == .impossible)
-    }
 }

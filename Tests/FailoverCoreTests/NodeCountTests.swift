@@ -7,7 +7,7 @@ import Testing
     /// Five data nodes; node 1 serves, and the upgrade is finalized.
     private func state(_ mode: SynchronousMode, wanted: Int, members: [Int], required: Int) -> ClusterState {
         var state: ClusterState = Fixture.serving(5, mode: mode, members: members, required: required)
-        state.cluster?.finalizedLevel = FeatureLevel.synchronousNodeCount
+        state.cluster?.finalizedLevel = FeatureLevel.floor
         (state.synchronous.configured, state.synchronous.wanted) = (mode, wanted)
         return state
     }
@@ -40,14 +40,10 @@ import Testing
         Fixture.rule(token: 1, primary: 1, members: members, required: required)
     }
 
-    @Test func `RA20 a count above one waits for the upgrade to be finalized`() {
-        var cluster: ClusterState = state(.quorum, wanted: 1, members: [2, 3], required: 1)
+    @Test func `the count of the file is proposed`() {
+        let cluster: ClusterState = state(.quorum, wanted: 1, members: [2, 3], required: 1)
         #expect(proposedCount(cluster, file: 2, streaming: [2]) == 2)
         #expect(proposedCount(cluster, file: nil, streaming: [2, 3]) == nil)
-        cluster.cluster?.finalizedLevel = FeatureLevel.plans
-        #expect(proposedCount(cluster, file: 2, streaming: [2, 3]) == nil)
-        #expect(ClusterCommand.setSyncPolicy(mode: nil, wanted: 2).requiredLevel > FeatureLevel.plans)
-        #expect(ClusterCommand.setSyncPolicy(mode: nil, wanted: 1).requiredLevel == FeatureLevel.first)
     }
 
     @Test func `D20 the count of strict mode rises with the replicas, and falls only by the file`() {

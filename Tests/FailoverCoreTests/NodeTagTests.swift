@@ -87,13 +87,10 @@ import Testing
         #expect(bench.state.wantedUpstream(of: name("c"), under: name("a")) == nil)
     }
 
-    @Test func `the leader commits what files say once every program can read it (RA20)`() {
+    @Test func `the leader commits what files say`() {
         let bench = PolicyBench()
         bench.reports[name("c")]?.fileTags = values([.nosync: "true"])
         bench.reports[name("b")]?.fileTags = NodeTagValues()
-        for _ in 0..<5 { bench.step() }
-        #expect(bench.cluster.state.nodes[name("c")]?.fileTags == nil, "the witness does not report its program")
-        bench.cluster.must(.requirePrograms(level: FeatureLevel.plans))
         let commands = (0..<5).compactMap { _ in bench.step().command }
         #expect(commands.filter { if case .setFileTags = $0 { true } else { false } }.count == 1)
         #expect(bench.cluster.state.nodes[name("c")]?.tags.nosync == true)

@@ -89,17 +89,11 @@ import Testing
         #expect(bench.state.objection(to: name("c"), asUpstreamOf: name("b")) != nil)
     }
 
-    @Test func `RA20 the tag waits for the upgrade to be finalized, and custom tags never enter the state`() {
+    @Test func `the tag is committed, and custom tags never enter the state`() {
         let bench = PolicyBench()
-        bench.cluster.must(.requirePrograms(level: FeatureLevel.plans))
         bench.reports[name("c")]?.fileTags = nostream
         bench.reports[name("c")]?.fileTags?.custom = ["dc": "east"]
         for _ in 0..<5 { bench.step() }
-        #expect(bench.cluster.state.nodes[name("c")]?.fileTags == nil)
-        bench.cluster.must(.finalizeUpgrade(level: FeatureLevel.nostream))
-        for _ in 0..<5 { bench.step() }
         #expect(bench.cluster.state.nodes[name("c")]?.fileTags == nostream)
-        let removal: ClusterCommand = .tagNode(node: name("c"), memberID: member("c"), set: NodeTagValues(), removed: [.nostream])
-        #expect(removal.requiredLevel == FeatureLevel.nostream)
     }
 }

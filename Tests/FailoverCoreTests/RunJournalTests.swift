@@ -66,14 +66,4 @@ import Testing
         }
         #expect(bench.state.journals?.map(\.runID) == (1...ClusterState.Caps.journals).map { "r\($0)" })
     }
-
-    @Test func `the feature level of an upgraded cluster allows journals only after the upgrade is finalized`() {
-        let needed = ClusterCommand.appendJournal(JournalChunk(runID: "r1", fencing: 1, offset: 0, lines: [])).requiredLevel
-        apply(.raiseFeatures(to: FeatureLevel.proof))
-        apply(.requirePrograms(level: FeatureLevel.automatic))
-        #expect(bench.state.featureLevel == FeatureLevel.plans && bench.state.featureLevel < needed)
-        #expect(apply(.finalizeUpgrade(level: FeatureLevel.supported)) == nil)
-        #expect(bench.state.featureLevel == FeatureLevel.supported && bench.state.featureLevel >= needed)
-        #expect(apply(.finalizeUpgrade(level: FeatureLevel.plans)) == "RA20")
-    }
 }

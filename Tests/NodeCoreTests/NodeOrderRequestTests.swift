@@ -53,24 +53,6 @@ import Testing
         #expect(failure(bench.ask("a", stale, rehearses: true)) != nil, "what the state refuses is refused as well")
     }
 
-    @Test func `wal_level is managed when no member runs the first version any more (RA20)`() throws {
-        func bench(programs: UInt32?) throws -> TestNodes {
-            var state = try TestNodes("a").state("a")
-            state.cluster?.programs = programs
-            state.cluster?.finalizedLevel = nil
-            state.nodes[name("a")]?.kind = .data
-            return try TestNodes(restored: state, on: "a")
-        }
-        let change = ClusterRequest.patchPostgresParameters(expectedVersion: nil, set: ["wal_level": "logical"], unset: [])
-        let refused = try #require(failure(try bench(programs: nil).ask("a", change)))
-        #expect(refused.checks.first?.id == "pgconfig.allowed" && refused.message.contains("still runs 1.0.0"))
-        let upgraded = try bench(programs: FeatureLevel.plans)
-        _ = try #require(upgraded.ask("a", change)).get()
-        #expect(upgraded.state("a").postgresParameters?.values == ["wal_level": "logical"])
-        let newer = ClusterRequest.patchPostgresParameters(expectedVersion: nil, set: ["search_path": "shop"], unset: [])
-        #expect(failure(upgraded.ask("a", newer))?.checks.first?.id == "upgrade.finalized")
-    }
-
     @Test func `a cluster is not demoted before its major upgrade is finalized (AG27)`() throws {
         var state: ClusterState = try TestNodes("a").state("a")
         state.postgresUpgrade = PostgresUpgrade(

@@ -20,19 +20,14 @@ import Testing
     }
 
     /// Data nodes `a`, which leads, `b` and `c`, and witness `w`; only `a` runs.
-    private func bench(programs: UInt32? = FeatureLevel.plans) throws -> TestNodes {
+    private func bench() throws -> TestNodes {
         var state = try TestNodes("a").state("a")
-        state.cluster?.programs = programs
         for node in ["a", "b", "c", "w"] {
             state.nodes[name(node)] = NodeRecord(
                 name: name(node), memberID: member(node), host: "host-\(node)", raftPort: 7000, postgresPort: 5432,
                 kind: node == "w" ? .witness : .data)
         }
         return try TestNodes(restored: state, on: "a")
-    }
-
-    @Test func `tags wait until every member can read them (RA20)`() throws {
-        #expect(failure(try bench(programs: nil).ask("a", tag("b", .nosync, "true")))?.checks.first?.id == "members.upgraded")
     }
 
     @Test func `a tag is replicated, shown with who said it, and taken back`() throws {

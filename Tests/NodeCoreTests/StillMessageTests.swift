@@ -20,20 +20,6 @@ import Testing
         #expect(nodes.halts.isEmpty)
     }
 
-    @Test func `a member of an older release gets and gives whole reports (rolling upgrade)`() throws {
-        for older in ["a", "b"] {
-            let nodes = try TestNodes("a")
-            nodes.released = [older]
-            try nodes.add("b")
-            try nodes.add("c")
-            nodes.run(seconds: 10)
-            #expect(nodes.halts.isEmpty)
-            for node in ["a", "b", "c"] {
-                for seen in nodes.view(node)?.nodes ?? [] { #expect((seen.lastSeenSeconds ?? .infinity) < 1.2, "\(seen.name) on \(node)") }
-            }
-        }
-    }
-
     @Test func `a node that missed a report gets it again`() throws {
         let nodes = try TestNodes("a")
         try nodes.add("b")

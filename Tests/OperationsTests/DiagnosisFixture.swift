@@ -15,14 +15,13 @@ enum DiagnosisFixture {
         for index in view.nodes.indices { view.nodes[index].readiness = Readiness(settings: [:]) }
         for index in view.nodes.indices { view.nodes[index].archive = archive(backupHoursAgo: 3) }
         view.version = "1.0.0"
-        view.featureLevel = FeatureLevel.first
+        view.featureLevel = FeatureLevel.floor
         view.backups = [backup(.backup, hoursAgo: 2), backup(.drill, hoursAgo: 1)]
         return view
     }
 
     static func place(_ view: inout ClusterView, in sites: [String?]) {
         for (index, site) in zip(view.nodes.indices, sites) { view.nodes[index].site = site }
-        view.featureLevel = FeatureLevel.sites
         // The checks compute the answers from the state document.
         view.siteLosses = []
     }
@@ -217,6 +216,6 @@ extension BrokenFact {
         .facts("upgrade.daemon_restarted") { $0.machine.daemonIsInstalled = false },
         .facts("upgrade.server_restarted") { $0.postgres?.serverIsInstalled = false },
         .facts("upgrade.feature_level") { $0.raft?.featureLevel = 2 },
-        .view("upgrade.finalized") { $0.availableFeatureLevel = FeatureLevel.journals },
+        .view("upgrade.finalized") { $0.availableFeatureLevel = FeatureLevel.floor + 1 },
     ]
 }

@@ -30,10 +30,9 @@ import Testing
                 == Set(BackupOperations.definitions.flatMap { $0.parameters.map(\.name) }))
     }
 
-    @Test func `a step takes what the command takes, and what runbooks of version 1 have`() {
+    @Test func `a step takes what the command takes`() {
         let names = parameters(RecoveryOperations.restoreBootstrap)
-        #expect(names.isSuperset(of: ["archive", "dir", "force", "voters", "node", "allow_older"]), "version 1")
-        #expect(names.isSuperset(of: ["as_new_node", "assume_dead", "override"]), "the command")
+        #expect(names.isSuperset(of: ["archive", "dir", "node", "as_new_node", "assume_dead", "override"]))
         #expect(RecoveryOperations.restoreBootstrap.risk == .destructive && RecoveryOperations.restoreUndo.risk == .destructive)
     }
 }

@@ -9,7 +9,6 @@ import Testing
     /// - Parameter kind: Of the operation when it has finished.
     private func gateway(kind: String = "standby_demote", problems: [String: String] = [:]) -> RecordedGateway {
         var view: ClusterView = ExampleCluster.healthy
-        view.featureLevel = FeatureLevel.demotion
         return RecordedGateway(
             view,
             behaviour: { request, view throws(BastionError) in

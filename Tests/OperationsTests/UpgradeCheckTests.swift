@@ -21,7 +21,7 @@ import Testing
     private func report(_ version: String, state: (Int, Int) = (1, 1), wire: (Int, Int) = (1, 1), errors: [String] = []) throws -> String {
         let list = JSONValue.array(errors.map { .string($0) })
         let text = """
-            {"path":"/tmp/new","version":"\(version)","config_version":1,"config_errors":\(String(decoding: list.bytes, as: UTF8.self)),
+            {"path":"/tmp/new","feature_level":5,"version":"\(version)","config_version":1,"config_errors":\(String(decoding: list.bytes, as: UTF8.self)),
             "state_schema":{"read_min":\(state.0),"read_max":\(state.1),"write":\(state.1)},"protocol":{"min":\(wire.0),"max":\(wire.1)}}
             """
         return String(decoding: JSONValue.object([.init(name: "binary_report", value: .string(text))]).bytes, as: UTF8.self)
@@ -91,31 +91,26 @@ import Testing
         #expect(try await run("upgrade-check", try report("1.0.0"), on: gateway(older)).exitStatus == 2)
     }
 
-    @Test(arguments: [(1, 1, true), (3, 1, false), (3, 3, true), (4, 3, false)])
+    @Test(arguments: [(5, 5, true), (5, 4, false), (6, 5, false), (5, 6, true)])
     func `RA20 a rollback needs a program that supports the committed feature level`(committed: Int, supported: Int, isReady: Bool)
         async throws
     {
         let cluster = gateway { $0.featureLevel = UInt32(committed) }
-        let input = try report("1.0.0").replacing(#"\"path\""#, with: #"\"feature_level\":\#(supported),\"path\""#)
+        let input = try report("1.0.0").replacing(#"level\":5"#, with: #"level\":\#(supported)"#)
         let answer = try await run("upgrade-check", input, on: cluster)
         #expect(answer.exitStatus == (isReady ? 0 : 2))
         #expect(String(decoding: answer.envelope, as: UTF8.self).contains("supports only level \(supported)") != isReady)
     }
 
-    @Test func `the version number 1_0_0 alone does not say which feature level a program supports`() async throws {
-        let answer = try await run("upgrade-check", #"{"to":"1.0.0"}"#, on: gateway { $0.featureLevel = FeatureLevel.plans })
-        #expect(answer.exitStatus == 2 && String(decoding: answer.envelope, as: UTF8.self).contains("--binary"))
-    }
-
     @Test(arguments: [
-        ("1.0.0", 3, #"{"to":"1.2.0"}"#, false, "1.0.0 to 1.2.0 is more than one minor version"),
-        ("1.1.0", 3, #"{"to":"1.2.0"}"#, true, "a rollback to 1.1.0 stays possible"),
-        ("1.1.0", 4, #"{"to":"1.2.0"}"#, true, "a rollback to 1.1.0 stays possible"),
-        ("1.2.0", 4, #"{"to":"1.1.0","downgrade":true}"#, true, "state schema 1, feature level 4"),
+        ("1.1.0", 4, #"{"to":"1.3.0"}"#, false, "1.1.0 to 1.3.0 is more than one minor version"),
+        ("1.2.0", 3, #"{"to":"1.3.0"}"#, true, "which activates its sites"),
+        ("1.2.0", 5, #"{"to":"1.3.0"}"#, true, "a rollback to 1.2.0 stays possible"),
+        ("1.3.0", 5, #"{"to":"1.2.0","downgrade":true}"#, true, "state schema 1, feature level 5"),
         ("1.2.0", 5, #"{"to":"1.1.0","downgrade":true}"#, false, "supports only level 4"),
-        ("1.2.0", 1, #"{"to":"1.0.0","downgrade":true}"#, false, "1.2.0 to 1.0.0 is more than one minor version"),
+        ("1.3.0", 5, #"{"to":"1.1.0","downgrade":true}"#, false, "1.3.0 to 1.1.0 is more than one minor version"),
     ])
-    func `1_2_0 is one step from 1_1_0 in both directions, and two from 1_0_0`(
+    func `1_3_0 is one step from 1_2_0 in both directions, and two from 1_1_0`(
         installed: String, level: Int, input: String, isReady: Bool, message: String
     ) async throws {
         let cluster = gateway { view in
@@ -126,10 +121,6 @@ import Testing
         let answer = try await run("upgrade-check", input, on: cluster)
         #expect(answer.exitStatus == (isReady ? 0 : 2))
         #expect(String(decoding: answer.envelope, as: UTF8.self).contains(message))
-    }
-
-    @Test func `the last row of the release table describes this program`() {
-        #expect(ReleaseTable.all.last == ReleaseTable.own)
     }
 
     @Test func `versions compare by number`() throws {

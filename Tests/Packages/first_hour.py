@@ -44,7 +44,7 @@ def test(package, lab):
     machines = [lab.machine(f"node{number}") for number in (1, 2, 3)]
     lab.enable_ssh()
     for host in machines:
-        shutil.copyfile(package, host.path("/tmp/pgbastion_1.2.0_amd64.deb"))
+        shutil.copyfile(package, host.path("/tmp/pgbastion_1.3.0_amd64.deb"))
     began = time.monotonic()
     *_, counted, status = follow(lab)
     expect(re.search(r"^ +2$", counted, re.MULTILINE), f"a visit is lost:\n{counted}")

@@ -8,7 +8,6 @@ import Testing
     private func cluster(_ seed: Int) -> Simulation {
         let sim = Simulation(SimPlan(seed: UInt64(seed), nodes: 3), isTold: true)
         #expect(sim.bringUp(), "\(sim.complaint ?? "")")
-        #expect(sim.run(atMost: seconds(20)) { sim.leaderState?.knowsPlans == true && sim.complaint == nil })
         return sim
     }
 

@@ -104,7 +104,7 @@ cases:
   - name: three nodes are replaced one by one
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    params: { to: "1.2.0", target: node2 }
+    params: { to: "1.3.0", target: node2 }
     expect:
       status: succeeded
       exit: 0

@@ -48,7 +48,7 @@ cases:
   - name: there and back for real
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    params: { to: "1.2.0", test_switchover: true, target: node2 }
+    params: { to: "1.3.0", test_switchover: true, target: node2 }
     expect:
       status: succeeded
       exit: 0

@@ -34,5 +34,5 @@ cases:
   - name: checked and backed up for real
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    params: { to: "1.2.0" }
+    params: { to: "1.3.0" }
     expect: { status: succeeded, exit: 0 }

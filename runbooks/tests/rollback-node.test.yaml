@@ -82,7 +82,6 @@ cases:
   - name: a real daemon is replaced
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    # A sandbox has one program and the newest feature level.
     params: { node: node3, to: "1.2.0" }
     expect:
       status: succeeded

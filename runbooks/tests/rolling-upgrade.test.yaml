@@ -72,7 +72,7 @@ cases:
   - name: three daemons are replaced, PostgreSQL goes on
     on: sandbox
     setup: [ { run: sandbox.load } ]
-    params: { to: "1.2.0" }
+    params: { to: "1.3.0" }
     expect:
       status: succeeded
       exit: 0

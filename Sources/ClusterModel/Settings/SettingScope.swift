@@ -44,7 +44,7 @@ package enum SettingScope: Sendable, Hashable {
     ]
 }
 
-/// How older versions judge a setting. RA20: below `FeatureLevel.settingScopes` every member must come to the same result as they do.
+/// How a setting is judged below `FeatureLevel.settingScopes`. RA20: stored logs must replay to the same result.
 package enum SpellingRule {
     fileprivate static let reservedNames: Set<String> = [
         "primary_conninfo", "primary_slot_name", "synchronous_standby_names", "cluster_name", "port", "hot_standby", "wal_log_hints",
@@ -57,12 +57,12 @@ package enum SpellingRule {
     private static let programParts: [String] = ["command", "library", "libraries", "preload", "provider"]
     private static let fileEndings: [String] = ["_file", "_directory", "_path", "_program"]
 
-    /// - Parameter knowsPlans: The cluster has `FeatureLevel.plans`, which added `wal_level` and the archive's commands.
-    package static func refusal(name: String, knowsPlans: Bool) -> String? {
+    /// - Parameter managesArchiving: The cluster has `FeatureLevel.archiveSettings`.
+    package static func refusal(name: String, managesArchiving: Bool) -> String? {
         guard PostgresParameterRules.isName(name) else { return PostgresParameterRules.refusal(of: name) }
         let reserved: String = "\"\(name)\" belongs to pgbastion or protects what it promises"
-        if name == PostgresParameterRules.walLevel || name == "restore_command" { return knowsPlans ? nil : reserved }
-        if knowsPlans, PostgresParameterRules.archiving.contains(name) { return nil }
+        if name == PostgresParameterRules.walLevel || name == "restore_command" { return managesArchiving ? nil : reserved }
+        if managesArchiving, PostgresParameterRules.archiving.contains(name) { return nil }
         return reservedNames.contains(name) || reservedPrefixes.contains(where: name.hasPrefix) ? reserved : suspicion(name: name)
     }
 

@@ -8,7 +8,7 @@ extension FailoverPolicy {
     static let patienceWithoutTLS = Duration.seconds(10)
 
     func encryptReplication(_ c: PolicyContext, _ d: inout PolicyDecision) {
-        guard let cluster = c.state.cluster, cluster.features >= FeatureLevel.proof, !c.state.isStandby, c.state.barrier == nil,
+        guard let cluster = c.state.cluster, c.state.requiresProof, !c.state.isStandby, c.state.barrier == nil,
             c.state.operation == nil, let primary = c.state.primary, primary.phase == .serving
         else { return }
         let servers = c.state.dataNodes.map { c.fresh($0.name)?.facts?.server }

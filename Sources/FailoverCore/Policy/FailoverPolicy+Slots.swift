@@ -19,11 +19,8 @@ package enum SlotForecast {
     ///   - candidate: The report of the node that takes over.
     ///   - token: That of the primary.
     package static func fates(of primary: ServerFacts, on candidate: NodeReport, under token: FencingToken?) -> [Fate] {
-        // A program of the first version carries nothing.
-        let knows = candidate.programLevel ?? FeatureLevel.first >= FeatureLevel.plans
         let copies = candidate.slotCopies(under: token)
         return primary.slots.carried.map { slot in
-            guard knows else { return Fate(slot: slot.name, state: .impossible, reason: "it runs an older version of pgbastion") }
             let copy = copies?.first { $0.name == slot.name }
             return Fate(slot: slot.name, state: copy?.state, reason: copy?.reason)
         }

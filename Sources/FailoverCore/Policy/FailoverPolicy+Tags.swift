@@ -2,11 +2,10 @@ import ClusterModel
 
 /// What the nodes' files say of their part in the cluster.
 extension FailoverPolicy {
-    /// Each node says what stands in its file, and the leader commits it. Programs of the first version cannot read that.
+    /// Each node says what stands in its file, and the leader commits it.
     func takeFileTags(_ c: PolicyContext, _ d: inout PolicyDecision) {
-        guard c.state.knowsPlans else { return }
         for node in c.state.dataNodes {
-            let reported: NodeTagValues? = c.fresh(node.name)?.fileTags?.replicated(at: c.state.featureLevel)
+            let reported: NodeTagValues? = c.fresh(node.name)?.fileTags?.replicated
             guard let said = reported, said != node.fileTags ?? NodeTagValues() else { continue }
             return d.propose(.setFileTags(node: node.name, memberID: node.memberID, said), [])
         }
@@ -14,7 +13,6 @@ extension FailoverPolicy {
 
     /// Each node reports its site, and the leader's file has the policy.
     func takeSites(context c: PolicyContext, decision d: inout PolicyDecision) {
-        guard c.state.featureLevel >= FeatureLevel.sites else { return }
         for node in c.state.memberNodes {
             guard let report = c.fresh(node.name), report.site != node.site else { continue }
             return d.propose(.setSite(node: node.name, memberID: node.memberID, site: report.site), ["SE14"])

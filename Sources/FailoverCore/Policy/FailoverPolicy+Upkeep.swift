@@ -17,7 +17,6 @@ extension FailoverPolicy {
         endlessLease(c, &d)
         keepLeaseTerms(c, &d)
         requireProof(c, &d)
-        requirePrograms(c, &d)
         encryptReplication(c, &d)
     }
 

@@ -172,8 +172,7 @@ package struct PolicyContext: Sendable {
 
     /// D59: above every number that was assigned, or that a node has seen in the WAL archive.
     var nextTimeline: TimelineID {
-        guard state.featureLevel >= FeatureLevel.archivedTimelines else { return state.lastTimeline.next }
-        return reports.values.compactMap { $0.report.facts?.archivedTimeline }.reduce(state.lastTimeline, max).next
+        reports.values.compactMap { $0.report.facts?.archivedTimeline }.reduce(state.lastTimeline, max).next
     }
 }
 

@@ -53,7 +53,7 @@ package enum SynchronousPolicy {
         let present: SynchronousRecord = state.synchronous
         let mode: SynchronousMode? = settings.synchronousMode ?? present.configured
         var wanted: Int = present.wanted
-        if let count = settings.synchronousNodeCount, let cluster = state.cluster, state.featureLevel >= FeatureLevel.synchronousNodeCount {
+        if let count = settings.synchronousNodeCount, let cluster = state.cluster {
             wanted = count
             if mode == .strict {
                 // D20: strict accepts no rule below the count. It rises with the replicas, so that the first one is waited for already.

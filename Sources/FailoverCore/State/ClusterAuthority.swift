@@ -47,7 +47,7 @@ package struct AuthorityOffer: Sendable, Codable, Hashable {
 extension ClusterState {
     mutating func setAuthority(_ offer: AuthorityOffer) throws(Rejection) {
         // An older program could be a member before that, and would read the entry or learn the key without proof.
-        guard let level = cluster?.features, level >= FeatureLevel.proof else {
+        guard requiresProof else {
             throw Rejection("RA23", "not every member has proven the cluster's secret")
         }
         guard authority?.certificate == offer.replaces else { throw Rejection("RA23", "another authority signs since") }

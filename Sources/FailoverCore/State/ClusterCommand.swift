@@ -52,11 +52,11 @@ package struct DecisionEvidence: Sendable, Codable, Hashable {
 package enum ClusterCommand: Sendable, Codable, Hashable {
     /// `level`: the `FeatureLevel` of the program that created the cluster; nil from version 1.0.0.
     case initCluster(id: ClusterID, epoch: UInt32, name: String, leaseMilliseconds: Int64, level: UInt32? = nil)
-    /// Members of a lower `FeatureLevel` are not let in any more; never taken back.
+    /// To `FeatureLevel.proof`: members must prove the cluster secret; never taken back.
     case raiseFeatures(to: UInt32)
-    /// From here on the log may have entries that only programs of this level can read; never taken back. Proposed when all members can.
+    /// Never proposed; it is in the logs that versions up to 1.2.0 wrote.
     case requirePrograms(level: UInt32)
-    /// Never read by a program below `FeatureLevel.proof`. Its content is secret.
+    /// Its content is secret.
     case setAuthority(AuthorityOffer)
     /// nil: TLS is used where it is offered.
     case encryptReplication(ReplicationEncryption?)
@@ -72,7 +72,7 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     /// The leader saw that nothing on the fenced node can be writable any more.
     case proveFence(node: NodeName, method: FenceRecord.Method)
     case unfenceNode(node: NodeName, memberID: MemberID, dataID: DataID?)
-    /// What the node's file says. Never read by a program below `FeatureLevel.plans`, as the next.
+    /// What the node's file says.
     case setFileTags(node: NodeName, memberID: MemberID, NodeTagValues)
     /// An operator's word; a removed tag is again as the file says.
     case tagNode(node: NodeName, memberID: MemberID, set: NodeTagValues, removed: [NodeTag])
@@ -131,7 +131,6 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     case clearBarrier(node: NodeName, mark: BarrierView.Mark)
     /// The operator names the primary of a restored cluster; the other nodes of the barrier are attested, the pause ends.
     case acceptPrimary(node: NodeName, memberID: MemberID)
-    /// Only when `knowsPlans`, as what follows.
     case addPlan(PlannedChange)
     case notePlan(id: String, PlanNote)
     /// Ends the rollback window. Proposed on an operator's request, once every member supports `level`.

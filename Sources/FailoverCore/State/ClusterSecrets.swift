@@ -49,7 +49,7 @@ extension ClusterState {
     package var canResumeRotation: Bool { secrets.map { !$0.isFinished && $0.lastRemoved == tombstones.last } ?? false }
 
     /// A single member has nobody to prove the cluster secret to.
-    package var canReplicateSecrets: Bool { cluster?.features ?? 0 >= FeatureLevel.proof || memberNodes.count == 1 }
+    package var canReplicateSecrets: Bool { requiresProof || memberNodes.count == 1 }
 
     mutating func beginRotation(generation: UInt64, offer: SecretsOffer, retiring: [String]) throws(Rejection) {
         guard generation == (secrets?.generation ?? 0) + 1 else { throw Rejection("CS4", "another rotation has begun") }

@@ -19,7 +19,9 @@ extension PostgresParametersView {
 extension ClusterState {
     /// Why the state cannot hold this setting at its feature level, even with an override; nil: it can.
     package func refusal(ofSetting name: String) -> String? {
-        guard featureLevel >= FeatureLevel.settingScopes else { return SpellingRule.refusal(name: name, knowsPlans: knowsPlans) }
+        guard featureLevel >= FeatureLevel.settingScopes else {
+            return SpellingRule.refusal(name: name, managesArchiving: featureLevel >= FeatureLevel.archiveSettings)
+        }
         return PostgresParameterRules.isManageable(name: name) ? nil : PostgresParameterRules.refusal(of: name)
     }
 

@@ -46,7 +46,7 @@ package struct ClusterState: Sendable, Codable, Hashable {
     package var locks: [RunLock]?
     /// Runs of runbooks, oldest first.
     package var runs: [RunSummary]?
-    /// Least recently written first; nil below `FeatureLevel.journals`.
+    /// Least recently written first.
     package var journals: [RunJournal]?
     /// Who signs the nodes' certificates; nil until every member has proven the cluster's secret, and after a restore.
     package var authority: ClusterAuthority?
@@ -108,9 +108,9 @@ package struct ClusterIdentity: Sendable, Codable, Hashable {
     package var id: ClusterID
     package var epoch: UInt32
     package var name: String
-    /// Raised when all members support it (RA20).
+    /// Read through `ClusterState.requiresProof`.
     package var features: UInt32
-    /// The `FeatureLevel` whose entries may be in the log, whatever members have to prove; nil: the first.
+    /// What `requirePrograms` has stored; read through `ClusterState.featureLevel`.
     package var programs: UInt32?
     /// The `FeatureLevel` at which the cluster was created or last finalized; nil if it was created by version 1.0.0 and never finalized.
     package var finalizedLevel: UInt32?
@@ -152,7 +152,7 @@ package struct NodeRecord: Sendable, Codable, Hashable {
     /// What the node's file says of its part, and what commands said; `tags` follows from both.
     package var fileTags: NodeTagValues?
     package var orderedTags: NodeTagValues?
-    /// nil: it has none, or the cluster is below `FeatureLevel.sites`.
+    /// nil: it has none.
     package var site: String?
 
     package init(

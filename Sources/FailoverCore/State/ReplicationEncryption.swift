@@ -21,7 +21,7 @@ extension ClusterState {
         guard next != encryption else { throw Rejection("AG24", "it is so already") }
         guard next != .enforced || encryption == .demanded else { throw Rejection("AG24", "connections do not insist on TLS yet") }
         // Older programs do not know the settings that belong to it.
-        guard next == nil || cluster?.features ?? 0 >= FeatureLevel.proof else {
+        guard next == nil || requiresProof else {
             throw Rejection("AG24", "not every member has proven the cluster's secret")
         }
         encryption = next

@@ -75,14 +75,9 @@ package struct ReleaseFile: Sendable {
         let errors: [String] =
             try validated.isEmpty
             ? [] : OperationEnvelope(parsing: Array(validated.utf8)).data?["errors"]?.elements?.compactMap(\.string) ?? []
-        var level: UInt32 = version.featureLevel ?? FeatureLevel.first
-        // The two builds of 1.0.0 report no level. Only the later one has the commands of level 3.
-        if version.featureLevel == nil, await OutsideProgram.output(program, ["node", "tag", "--help"], within: timeout) != nil {
-            level = FeatureLevel.plans
-        }
         var report: BinaryReport = BinaryReport(
             path: path, version: version.version, configVersion: version.configVersion, stateSchema: version.stateSchema,
-            protocol: version.protocol, configErrors: errors, featureLevel: level)
+            protocol: version.protocol, configErrors: errors, featureLevel: version.featureLevel ?? FeatureLevel.first)
         if isWorkstation { report.lacksConfiguration = true }
         return report
     }

@@ -1,7 +1,8 @@
 import ClusterModel
 import FailoverCore
 
-/// What a leader must have committed before it does anything else: the cluster, the cluster it follows, and its own registration.
+/// What a leader must have committed before it does anything else: the cluster, the lowest feature level, the cluster it
+/// follows, and its own registration.
 enum ClusterFounder {
     struct Step {
         var command: ClusterCommand
@@ -19,6 +20,8 @@ enum ClusterFounder {
                 command: .initCluster(id: id, epoch: 1, name: identity.clusterName, leaseMilliseconds: lease, level: identity.programLevel)
             )
         }
+        // RA20: every admitted member supports it, so nobody is asked. Safety: the policy assumes this level.
+        if state.featureLevel < FeatureLevel.floor { return Step(command: .finalizeUpgrade(level: FeatureLevel.floor), rules: ["RA20"]) }
         if let wanted = settings.standbyUpstream, mayFollow(state: state), state.standby?.upstream != wanted {
             return Step(command: .followCluster(wanted), rules: ["D1"])
         }

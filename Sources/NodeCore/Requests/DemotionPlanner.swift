@@ -7,9 +7,6 @@ struct DemotionPlanner: RequestPlanner {
     let metadata: RequestMetadata
 
     func demote(to upstream: StandbyUpstream, review: inout ChangeReview) -> RequestDecision {
-        if let refusal = UpgradeReadiness.refusal(requiring: FeatureLevel.demotion, committed: state.featureLevel) {
-            return .refuse(refusal)
-        }
         if state.isStandby { return redirect(to: upstream, review: &review) }
         let checks: ChangeChecks = observed.changeChecks
         let job: BastionError? = checks.facts.nodes.compactMap(\.jobObjection).first

@@ -82,14 +82,9 @@ struct MembershipPlanner: RequestPlanner {
         return .addPeer(record, replacing: known?.memberID == peer.memberID ? nil : known)
     }
 
-    /// K02: every member must be able to decode the name, and no two may share a replication slot.
+    /// K02: no two members may share a replication slot.
     private func objection(toName name: NodeName) -> BastionError? {
-        guard name.isDNSLabel || state.featureLevel >= FeatureLevel.nodeNames else {
-            return .refusal(
-                "node.unused", "version 1.0.0 cannot read the name \"\(name)\"",
-                "run `pgbastion upgrade finalize` first, or use only a-z, 0-9 and \"-\"")
-        }
-        return state.sortedNodes.first { $0.name != name && $0.name.slotName == name.slotName }.map { other in
+        state.sortedNodes.first { $0.name != name && $0.name.slotName == name.slotName }.map { other in
             .refusal("node.unused", "node \"\(other.name)\" already has the replication slot \"\(name.slotName)\"", "choose another name")
         }
     }

@@ -45,9 +45,6 @@ struct PostgresUpgradePlanner: RequestPlanner {
     }
 
     func accept(manual: ManualUpgrade, node: NodeName, review: inout ChangeReview) -> RequestDecision {
-        if let old = UpgradeReadiness.refusal(requiring: FeatureLevel.postgresUpgrade, committed: state.featureLevel) {
-            return .refuse(old)
-        }
         guard node == manual.node else { return .refuse(.refusal("one_primary", manual.problem, "run `\(manual.acceptCommand)`")) }
         guard let facts = observed.fresh(node)?.facts, let control = facts.control, control.state == .shutDown else {
             return .refuse(
@@ -98,7 +95,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
         upgrade.replicas = replicas.map(\.name).filter { $0 != upgrade.retained }
         upgrade.maxPauseMilliseconds = maxPauseMilliseconds
         let behind: [String] = Self.slotsBehind(server: server)
-        if !behind.isEmpty, state.featureLevel >= FeatureLevel.expendableSlots { upgrade.expendableSlots = behind }
+        if !behind.isEmpty { upgrade.expendableSlots = behind }
         review.ask("upgrade.version", to > from, or: "the cluster runs PostgreSQL \(from), which is newer than \(to)")
         reviewCluster(upgrade: upgrade, server: server, review: &review)
         review.ask(

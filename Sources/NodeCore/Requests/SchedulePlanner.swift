@@ -19,7 +19,6 @@ struct SchedulePlanner: RequestPlanner {
         _ action: PlannedChange.Action, at: Int64?, zoneMinutes: Int, judge: (ClusterRequest, RequestMetadata) -> Verdict,
         review: inout ChangeReview
     ) -> RequestDecision {
-        if let refusal = UpgradeReadiness.refusalOfPlans(in: state) { return .refuse(refusal) }
         if let key = metadata.idempotencyKey, let known = state.plans?.last(where: { $0.requestID == key }) {
             let summary = "\(known.action.text) was scheduled for \(known.beginText)"
             return .reply(ClusterReply(operationID: known.id, summary: summary, leader: observed.identity.name))

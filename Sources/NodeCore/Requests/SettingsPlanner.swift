@@ -8,13 +8,6 @@ struct SettingsPlanner: RequestPlanner {
 
     func patchParameters(version: UInt64?, set: [String: String], unset: [String], review: inout ChangeReview) -> RequestDecision {
         let present = state.postgresParameters?.values ?? [:]
-        let young = PostgresParameterRules.archiving.union([PostgresParameterRules.walLevel])
-        let names: [String] = set.keys.sorted() + unset.sorted()
-        if let name = names.first(where: { PostgresParameterRules.isManageable(name: $0) && state.refusal(ofSetting: $0) != nil }) {
-            let level: BastionError? =
-                young.contains(name) ? nil : UpgradeReadiness.refusal(requiring: FeatureLevel.settingScopes, committed: state.featureLevel)
-            return .refuse(level ?? UpgradeReadiness.olderMember("pgconfig.allowed", "does not manage \"\(name)\""))
-        }
         let changes = set.contains { present[$0.key] != $0.value } || unset.contains { present[$0] != nil }
         guard changes else {
             return .reply(ClusterReply(alreadySo: true, summary: "the settings already have these values"))
@@ -39,12 +32,12 @@ struct SettingsPlanner: RequestPlanner {
         }
         review.ask("members.upgraded", readiness.finalizeRefusal)
         review.steps = [
-            "raise the feature level from \(readiness.committedLevel) to \(FeatureLevel.supported)",
+            "raise the feature level from \(readiness.committedLevel) to \(readiness.supportedLevel)",
             "note: no node can be rolled back to an older version afterward",
         ]
         if let refusal = review.refusal { return .refuse(refusal) }
         return .propose(
-            .finalizeUpgrade(level: FeatureLevel.supported), rules: ["RA20"],
-            reply: ClusterReply(summary: "the upgrade is finalized: feature level \(FeatureLevel.supported)"))
+            .finalizeUpgrade(level: readiness.supportedLevel), rules: ["RA20"],
+            reply: ClusterReply(summary: "the upgrade is finalized: feature level \(readiness.supportedLevel)"))
     }
 }

@@ -13,7 +13,6 @@ struct TagPlanner: RequestPlanner {
             return .reply(ClusterReply(alreadySo: true, summary: "the tags of \(node) already have these values"))
         }
         review.ask("node.has_data", record.kind == .data, or: "node \"\(node)\" is a witness: tags have no effect on it")
-        review.ask("members.upgraded", UpgradeReadiness.refusalOfTags(in: state))
         let source = changed.tags.replicatefrom
         let isNew = source != nil && source != record.tags.replicatefrom
         review.ask(

@@ -53,8 +53,9 @@ struct ClusterViewBuilder {
         v.runs = state.runs ?? []
         v.plans = state.plans
         v.featureLevel = state.cluster == nil ? nil : state.featureLevel
-        if state.cluster != nil, state.featureLevel < FeatureLevel.supported, observed.upgradeReadiness.finalizeRefusal == nil {
-            v.availableFeatureLevel = FeatureLevel.supported
+        let readiness: UpgradeReadiness = observed.upgradeReadiness
+        if state.cluster != nil, !readiness.isFinalized, readiness.finalizeRefusal == nil {
+            v.availableFeatureLevel = readiness.supportedLevel
         }
         v.standby = observed.standbyView
         v.hold = state.hold.flatMap { hold in
@@ -168,7 +169,7 @@ struct ClusterViewBuilder {
         v.standing = node.standing.rawValue
         v.standingReason = node.standingReason.isEmpty ? nil : node.standingReason
         if node.kind == .witness { v.role = .witness }
-        v.site = observed.site(of: node)
+        v.site = node.site
         v.assessment = assessment
         v.drained = node.drained
         v.fenceMethod = node.fence?.method?.rawValue

@@ -54,7 +54,6 @@ package struct DaemonGateway: ClusterGateway {
         _ request: ClusterRequest, metadata: RequestMetadata, forward: Bool
     ) async throws(BastionError) -> ClusterReply {
         if case .snapshot = request { return try await local(request, metadata) }
-        if request.isNewerThanFirstVersion, let refusal = await driver.look({ $0.versionRefusal(of: request) }) { throw refusal }
         // Limit: a change of leader is waited for; nothing was carried out when these errors come.
         var last = BastionError(.noLeader, "the cluster has no Raft leader now", hint: "wait with `pgbastion wait leader`")
         for _ in 0..<40 {
@@ -85,8 +84,6 @@ package struct DaemonGateway: ClusterGateway {
         let bytes = try await transport.request(to: leader.member, payload: question, timeout: .seconds(35))
         switch try PeerCoding.decode(PeerAnswer.self, bytes) {
         case .reply(let reply): return reply
-        // During a rolling upgrade: the leader cannot read the question, so this node says what it knows.
-        case .refused(let error) where metadata.rehearses && error.code == .invalidData: return try await local(request, metadata)
         case .refused(let error): throw error
         case .secrets, .asked, .serverAccess, .credentials, .slots:
             throw BastionError(.internal, "the Raft leader sent an unexpected response")

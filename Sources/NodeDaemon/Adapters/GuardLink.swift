@@ -4,6 +4,7 @@ import FailoverCore
 import Glibc
 import Guard
 import Host
+import LocalNode
 import NodeCore
 import PostgresControl
 import ProxyServer
@@ -125,9 +126,7 @@ package final class GuardLink: @unchecked Sendable {
         }
     }
 
-    private var isGuardOutdated: Bool {
-        arguments.suspensionTimeout != nil && status.map { $0.suspensionTimeoutMilliseconds == nil } ?? false
-    }
+    private var isGuardOutdated: Bool { client.map { $0.programVersion != ReportedVersion.value } ?? false }
 
     /// A guard outlives upgrades of the daemon. Between an orderly stop and the next start, and without a lease, it can exit at no cost.
     ///
@@ -136,7 +135,7 @@ package final class GuardLink: @unchecked Sendable {
         guard isGuardOutdated, !isReplacing, let client, let status, status.state == .empty || status.state == .fenced,
             status.allProcessesGone, status.lastExit?.cause == .ordered, client.terminate()
         else { return false }
-        onEvent(NodeEvent(.info, "guard.replaced", "replacing the guard of an earlier version while PostgreSQL is stopped"))
+        onEvent(NodeEvent(.info, "guard.replaced", "replacing the guard of another version while PostgreSQL is stopped"))
         isReplacing = true
         return true
     }
@@ -180,8 +179,8 @@ package final class GuardLink: @unchecked Sendable {
             self.client = client
             note(.status(client.lastStatus))
             if isGuardOutdated {
-                let message = "the guard is of an earlier version and cannot suspend PostgreSQL; a restart as a replica replaces it"
-                onEvent(NodeEvent(.warning, "guard.outdated", message))
+                let message = "the guard is of another version than the daemon; a restart of PostgreSQL as a replica replaces it"
+                onEvent(NodeEvent(.warning, "guard.outdated", message, ["version": client.programVersion ?? "1.2.0 or earlier"]))
             }
             if !client.limitations.isEmpty {
                 onEvent(NodeEvent(.debug, "guard.limited", "the guard runs with limits: \(client.limitations.joined(separator: ", "))"))

@@ -162,10 +162,7 @@ extension Daemon {
     ) async -> Int32 {
         driver.submit(order)
         await effects.waitForMayStop(atMost: limit)
-        // PX16: below this level the next daemon may be of a release that binds the ports itself.
-        let keepsPorts = await driver.look { $0.state.featureLevel >= FeatureLevel.journals }
-        let departure: ProxySupervisor.Departure =
-            if case .machineStops = order { .endSessions } else { keepsPorts ? .keepPorts : .closePorts }
+        let departure: ProxySupervisor.Departure = if case .machineStops = order { .endSessions } else { .keepPorts }
         await shutDown(observing, serving, departure: departure)
         return 0
     }

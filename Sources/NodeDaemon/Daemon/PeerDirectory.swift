@@ -30,9 +30,8 @@ package final class PeerDirectory: Sendable {
         var knowsLeader = false
         var members: [PeerEndpoint] = []
         var removed: Set<MemberID> = []
-        var featureLevel = FeatureLevel.first
-        /// What a program must be able to read, whatever it proves.
-        var programLevel = FeatureLevel.first
+        var requiresProof: Bool = false
+        var featureLevel: UInt32 = FeatureLevel.floor
         /// Remembered from before the restart, or learned from the hello of whoever connected here; dropped when the state names
         /// its member.
         var callers: [MemberID: RaftIO.PeerAddress] = [:]
@@ -53,7 +52,7 @@ package final class PeerDirectory: Sendable {
         inheritedStandbys = MigrationRecord.standbysText(for: configuration)
         var state = State(identity: store)
         if let cluster = store.clusterID {
-            state.featureLevel = RememberedLevel(configuration).load(of: cluster)
+            state.requiresProof = RememberedProof(configuration).isRequired(in: cluster)
             for address in RememberedMembers(configuration).load() where address.memberID != store.memberID {
                 state.callers[address.memberID] = address
             }
@@ -127,16 +126,13 @@ package final class PeerDirectory: Sendable {
 
     /// RA19, RA20: whom this node lets in now.
     var admissionRule: AdmissionRule {
-        state.withLock {
-            AdmissionRule(
-                clusterID: $0.identity.clusterID, removed: $0.removed, featureLevel: max($0.featureLevel, $0.programLevel))
-        }
+        state.withLock { AdmissionRule(clusterID: $0.identity.clusterID, removed: $0.removed, featureLevel: $0.featureLevel) }
     }
 
     /// RA22: whom this node lets in without proof.
     var plainConnections: PlainConnections {
         state.withLock { state in
-            guard state.featureLevel < FeatureLevel.proof else { return .refused }
+            guard !state.requiresProof else { return .refused }
             return state.identity.clusterID == nil ? .toJoin : .fromMembers
         }
     }
@@ -144,17 +140,12 @@ package final class PeerDirectory: Sendable {
     /// The members that proved the cluster's secret on every connection.
     var provenMembers: Set<MemberID> { parts.withLock { $0 }?.transport.provenMembers ?? [] }
 
-    private func raiseLevels(featureLevel: UInt32, programLevel: UInt32) {
-        let raised = state.withLock { state -> ClusterID? in
-            state.programLevel = max(state.programLevel, programLevel)
-            // After a start the state is an older one for a moment: what was refused stays refused.
-            guard featureLevel > state.featureLevel else { return nil }
-            state.featureLevel = featureLevel
-            return state.identity.clusterID
-        }
-        guard let raised else { return }
+    /// Never undone: after a start the state is an older one for a moment, and what was refused stays refused.
+    private func requireProof() {
+        let cluster: ClusterID? = state.withLock { exchange(&$0.requiresProof, with: true) ? nil : $0.identity.clusterID }
+        guard let cluster else { return }
         parts.withLock { $0 }?.transport.plainConnectionsChanged()
-        RememberedLevel(configuration).save(featureLevel, of: raised)
+        RememberedProof(configuration).require(in: cluster)
     }
 
     func setMembers(_ members: [PeerEndpoint]) {
@@ -203,13 +194,13 @@ package final class PeerDirectory: Sendable {
 extension PeerDirectory {
     /// After the members changed: who was removed, and what the cluster's state needs.
     func refreshAdmission(from driver: NodeDriver) async {
-        let (level, programs) = await driver.look { node in
+        let requiresProof: Bool = await driver.look { node in
             let members = Set(node.raft.membership.members.map(\.rawValue))
             let removed = Set(node.state.tombstones.filter { !members.contains($0.rawValue) })
             // Stored on the core's loop: concurrent callers can resume in any order.
-            self.state.withLock { $0.removed = removed }
-            return (node.state.cluster?.features ?? FeatureLevel.first, node.state.featureLevel)
+            self.state.withLock { ($0.removed, $0.featureLevel) = (removed, max($0.featureLevel, node.state.featureLevel)) }
+            return node.state.requiresProof
         }
-        raiseLevels(featureLevel: level, programLevel: programs)
+        if requiresProof { requireProof() }
     }
 }

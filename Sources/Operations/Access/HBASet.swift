@@ -53,7 +53,7 @@ package enum HBASetOperation: CatalogueOperation {
                 name: "expected_version", kind: .integer, help: "refuse if the rules have another version", example: "3",
                 limits: ParameterLimits(minimum: 0)),
         ],
-        risk: .disruptive, scope: .leader, checks: ["upgrade.finalized", "hba.version"],
+        risk: .disruptive, scope: .leader, checks: ["hba.version"],
         errorCodes: [.invalidRequest, .invalidData, .preconditionFailed, .unavailable, .noLeader, .locked],
         examples: [
             "pgbastion hba set --file pg_hba.conf --dry-run", "pgbastion hba set --file pg_hba.conf --ident-file pg_ident.conf --yes",
@@ -134,7 +134,7 @@ package enum HBAUnsetOperation: CatalogueOperation {
             No file changes. Nodes that join later keep their own files, or take those in the clone. The proxies keep applying each \
             server's rules, and differences between nodes are still reported. Needs an `admin` token.
             """,
-        risk: .disruptive, scope: .leader, checks: ["upgrade.finalized"], errorCodes: [.preconditionFailed, .noLeader, .locked],
+        risk: .disruptive, scope: .leader, errorCodes: [.preconditionFailed, .noLeader, .locked],
         examples: ["pgbastion hba unset --yes"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> HBAChangeOutput {
@@ -157,7 +157,7 @@ package enum HBAEnforceOperation: CatalogueOperation {
             will be refused. Open sessions are not affected. Needs an `admin` token.
             """,
         parameters: [ParameterDefinition(name: "off", kind: .flag, help: "only report who would be refused")],
-        risk: .disruptive, scope: .leader, checks: ["upgrade.finalized"], errorCodes: [.preconditionFailed, .noLeader, .locked],
+        risk: .disruptive, scope: .leader, errorCodes: [.preconditionFailed, .noLeader, .locked],
         examples: ["pgbastion hba enforce --dry-run", "pgbastion hba enforce --off --yes"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> HBAChangeOutput {

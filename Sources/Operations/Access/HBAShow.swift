@@ -75,7 +75,7 @@ package enum HBADiffOperation: CatalogueOperation {
         package var problems: [String]
         package var unreachable: [NodeName]
 
-        package var warnings: [String] { unreachable.map { "\($0) does not answer, or runs an older version" } }
+        package var warnings: [String] { unreachable.map { "\($0) does not answer" } }
         package var names: [String] { Set(differences.map(\.node.rawValue)).sorted() }
         package var exitStatus: Int32 { differences.isEmpty && problems.isEmpty ? 0 : 2 }
         package var text: String {

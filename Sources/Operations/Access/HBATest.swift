@@ -102,7 +102,7 @@ package enum HBARefusalsOperation: CatalogueOperation {
         package var refusals: [Row]
         package var unreachable: [NodeName]
 
-        package var warnings: [String] { unreachable.map { "\($0) does not answer, or runs an older version" } }
+        package var warnings: [String] { unreachable.map { "\($0) does not answer" } }
         package var names: [String] { Set(refusals.map(\.address)).sorted() }
         package var text: String { table(isWide: false) }
         package var wideText: String { table(isWide: true) }

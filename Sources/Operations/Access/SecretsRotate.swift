@@ -42,7 +42,7 @@ package enum SecretsRotateOperation: CatalogueOperation {
             ParameterDefinition(name: "api_token", kind: .flag, help: "also replace the API token in every node's api.auth_token_file"),
         ],
         risk: .disruptive, scope: .leader,
-        checks: ["upgrade.finalized", "members.reachable", "members.proven", "one_primary", "no_operation_in_progress"],
+        checks: ["members.reachable", "members.proven", "one_primary", "no_operation_in_progress"],
         isIdempotent: false, errorCodes: [.preconditionFailed, .incomplete, .noLeader, .locked],
         examples: [
             "pgbastion secrets rotate --dry-run", "pgbastion secrets rotate --prepare --yes", "pgbastion secrets rotate --api-token --yes",
@@ -60,7 +60,6 @@ package enum SecretsRotateOperation: CatalogueOperation {
             ?? RotationStatus()
         let retiring: [String] = Set(answers.statuses.flatMap(\.configuredDigests)).sorted()
         let begin: ClusterRequest = .rotateSecrets(.begin(generation: latest.generation + 1, retiring: retiring))
-        // The leader's refusal comes first: a member of an older version cannot answer either.
         var plan: OperationPlan? = try await context.rehearsing.submit(begin).plan
         guard answers.failures.isEmpty else {
             throw .refusal(

@@ -11,7 +11,7 @@ struct TokenReplacement {
         guard !unable.isEmpty else { return }
         throw .refusal(
             "api_token.replaceable", "the daemon of \(unable.joined(separator: ", ")) cannot replace its API token",
-            "it needs version 1.2.0, and an api.auth_token_file that the service user may write")
+            "it needs an api.auth_token_file that the service user may write")
     }
 
     /// - Returns: The nodes that still use the old token, each with the reason.

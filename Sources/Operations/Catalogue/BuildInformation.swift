@@ -2,7 +2,7 @@ import CEmbedded
 
 /// What this binary is; the same for daemon and client.
 package enum BuildInformation {
-    package static let version = "1.2.0"
+    package static let version = "1.3.0"
     /// `ab12cd34ef56`, with `-dirty` when files differed from it; `unknown` where nobody wrote it into the program, as in a debug build.
     package static let commit = stamp.commit
     /// The day, in UTC.

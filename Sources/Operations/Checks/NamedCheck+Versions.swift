@@ -43,7 +43,7 @@ extension NamedCheck {
                     "schema_version", "\(target) cannot read state schema \(written): the node needs rejoin-node",
                     expected: "be <= \(range.readMax)")
             }
-            if let supported = ReleaseTable.release("\(target)")?.featureLevels.upperBound,
+            if let supported = ReleaseTable.release("\(target)")?.featureLevel,
                 let committed = asked.state.find("versions.feature_level")?.integer, committed > supported
             {
                 return asked.state.fail(

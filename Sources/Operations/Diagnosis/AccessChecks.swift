@@ -43,7 +43,7 @@ enum AccessChecks {
         judge: @escaping @Sendable (AccessDiagnosis) -> DiagnosisVerdict
     ) -> DiagnosisCheck {
         DiagnosisCheck("security", name, severity, needs: .daemon, topics: [.machine], asks: asks, hint: hint) { subject in
-            subject.diagnosis?.access.map(judge) ?? .skipped("this node has no access rules, or runs an older version")
+            subject.diagnosis?.access.map(judge) ?? .skipped("this node has no access rules")
         }
     }
 }

@@ -4,7 +4,7 @@ import ClusterModel
 enum DataProtectionChecks {
     private static let unreported: DiagnosisVerdict = .skipped("no node has reported on its archive")
 
-    /// The node's own server is asked too: its answer is newer than a report, and older versions send no such report.
+    /// The node's own server is asked too: its answer is newer than a report.
     static let archiver: DiagnosisCheck = DiagnosisCheck(
         "postgres", "archive", .warning, topics: [.postgres], asks: "the primary's WAL reaches the archive",
         hint: "see PostgreSQL's log on the primary for the error of `archive_command`; WAL is kept until it succeeds, and fills the disk"

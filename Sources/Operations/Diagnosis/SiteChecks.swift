@@ -24,9 +24,6 @@ enum SiteChecks {
     @Sendable private static func judge(view: ClusterView) -> DiagnosisVerdict {
         let sites = Set(view.nodes.compactMap(\.site))
         guard !sites.isEmpty else { return .skipped("no node has a site") }
-        guard view.featureLevel ?? FeatureLevel.first >= FeatureLevel.sites else {
-            return .fail("sites are shown, but decide nothing yet", hint: "upgrade every node, then run `pgbastion upgrade finalize`")
-        }
         let unplaced = view.nodes.filter { $0.site == nil }.map(\.name.rawValue)
         guard unplaced.isEmpty else {
             return .fail("no site is set on \(unplaced.joined(separator: ", "))", hint: "set node.site, then run `pgbastion config reload`")

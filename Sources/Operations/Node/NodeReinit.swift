@@ -76,15 +76,14 @@ package enum NodeReinitOperation: CatalogueOperation {
         return output
     }
 
-    /// Only the node knows its disks. One that is down, or of an older release, can still be given the order.
+    /// Only the node knows its disks. One that is down can still be given the order.
     private static func cloneSteps(of input: Input, keepOldSeconds: UInt64?, in context: OperationContext) async -> [String] {
         let request: NodeRequest = .inspect(.planClone(from: input.from, keepOldSeconds: keepOldSeconds))
         do throws(BastionError) {
             guard case .inspected(.steps(let steps)) = try await context.ask(input.node, request) else { throw NodeReply.mismatch(request) }
             return steps
         } catch {
-            let reason: String = error.code == .invalidData ? "it runs an older release" : error.message
-            return ["its own steps, including what it deletes, are not known: \(reason)"]
+            return ["its own steps, including what it deletes, are not known: \(error.message)"]
         }
     }
 }

@@ -23,7 +23,7 @@ package enum NodeTagOperation: CatalogueOperation {
             ParameterDefinition(name: "list", kind: .flag, help: "show the tags and change nothing"),
         ],
         risk: .reversible, scope: .leader,
-        checks: ["node.has_data", "members.upgraded", "replicatefrom.possible", "successor.left*", "synchronous.replicas_left*"],
+        checks: ["node.has_data", "replicatefrom.possible", "successor.left*", "synchronous.replicas_left*"],
         errorCodes: [.preconditionFailed, .notFound, .invalidRequest, .noLeader],
         examples: [
             "pgbastion node tag node3 nofailover=true sync_priority=50", "pgbastion node tag node3 nofailover-",

@@ -42,7 +42,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
         ],
         risk: .destructive, scope: .leader,
         checks: [
-            "upgrade.finalized", "one_primary", "upgrade.version", "no_operation_in_progress", "replica.caught_up", "upgrade.checksums",
+            "one_primary", "upgrade.version", "no_operation_in_progress", "replica.caught_up", "upgrade.checksums",
             "no_long_transaction", "no_base_backup", "upgrade.synchronous", "upgrade.slots*", "upgrade.way_back",
         ] + nodeChecks,
         errorCodes: [.preconditionFailed, .notFound, .noLeader, .locked, .unavailable, .busy, .timeout, .failed],

@@ -60,7 +60,7 @@ package enum StandbyDemoteOperation: CatalogueOperation {
     /// Asked of the primary's node before anything is stopped. Where that node cannot be asked, the Raft leader refuses.
     private static func check(upstream: StandbyUpstream, in context: OperationContext) async throws(BastionError) -> [PlanCheck] {
         let view: ClusterView = await context.gateway.view()
-        guard let primary = view.primary, primary.phase != "assigned", view.featureLevel ?? 0 >= FeatureLevel.demotion else { return [] }
+        guard let primary = view.primary, primary.phase != "assigned" else { return [] }
         let request: NodeRequest = .inspect(.checkUpstream(upstream))
         guard case .inspected(.problems(let problems)) = try await context.ask(primary.name, request, limit: .seconds(30)) else {
             throw NodeReply.mismatch(request)

@@ -11,10 +11,7 @@ package struct RestoreInput: Codable, Sendable, DataRestoreOptions {
     package var asNewNode: Bool?
     package var assumeDead: Bool?
     package var override: [String]?
-    package var force: Bool?
-    package var voters: [String]?
     package var node: String?
-    package var allowOlder: Bool?
     package var identity: String?
     package var address: String?
     package var tokenFile: String?
@@ -29,7 +26,7 @@ package struct RestoreInput: Codable, Sendable, DataRestoreOptions {
     package init(archive: String? = nil) { self.archive = archive }
 
     /// Members that answer, or may still run, do not stop it.
-    package var ignoresMembers: Bool { assumeDead == true || force == true }
+    package var ignoresMembers: Bool { assumeDead == true }
     package func passesOver(_ check: String) -> Bool { override?.contains(check) == true }
 }
 

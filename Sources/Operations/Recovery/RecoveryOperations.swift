@@ -24,20 +24,10 @@ package enum RecoveryOperations {
         }
     }
 
-    package static let restoreBootstrap: OperationDefinition = {
-        var definition = restore.mode("bootstrap", taking: restore.parameters.map(\.name).filter { !restore.command.modes.contains($0) })
-        definition.parameters += formerParameters
-        return definition
-    }()
+    package static let restoreBootstrap: OperationDefinition = restore.mode(
+        "bootstrap", taking: restore.parameters.map(\.name).filter { !restore.command.modes.contains($0) })
 
     package static let restoreUndo = restore.mode("undo", taking: [])
-
-    /// Runbooks of version 1.0 may have them (decision 0030).
-    private static let formerParameters = [
-        ParameterDefinition(name: "force", kind: .flag, help: "as assume_dead"),
-        ParameterDefinition(name: "voters", kind: .textList, help: "the future voters: this one, and those to be added next"),
-        ParameterDefinition(name: "allow_older", kind: .flag, help: "do not warn about the backup's age or about newer backups"),
-    ]
 
     package static let restore = OperationDefinition.local(
         "restore", "restore the cluster state, or a whole node, from a backup",

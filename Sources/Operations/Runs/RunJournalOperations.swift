@@ -49,8 +49,6 @@ package enum RunJournalOperation: CatalogueOperation {
 
     package static func perform(_ input: RunBeatOperation.Input, in context: OperationContext) async throws(BastionError) -> Output {
         let view: ClusterView = await ElectionWait.view(of: context.gateway)
-        // A leader of an older version could not decode the question.
-        guard view.featureLevel ?? FeatureLevel.first >= FeatureLevel.journals else { return Output(lines: []) }
         // Only the leader has certainly applied everything that was acknowledged.
         guard let leader = view.raft.leader else { throw BastionError(.noLeader, "the cluster has no Raft leader") }
         guard case .inspected(.journal(let lines)) = try await context.ask(leader, .inspect(.journal(runID: input.runID))) else {

@@ -3,15 +3,15 @@ import ClusterModel
 /// What is known of one version: what it reads, writes and speaks, and what somebody who installs it should know.
 package struct ReleaseFacts: Codable, Sendable, Hashable {
     package var version: String
-    package var notes: [String]
-    package var breakingChanges: [String]
-    package var configVersion: Int
-    package var stateSchema: BuildInformation.SchemaRange
-    package var protocolRange: BuildInformation.ProtocolRange
+    /// The highest `FeatureLevel` that it supports.
+    package var featureLevel: UInt32
+    package var notes: [String] = []
+    package var breakingChanges: [String] = []
+    package var configVersion: Int = 1
+    package var stateSchema: BuildInformation.SchemaRange = .init(readMin: 1, readMax: 1, write: 1)
+    package var protocolRange: BuildInformation.ProtocolRange = .init(min: 1, max: 1)
     /// Major versions of PostgreSQL, the oldest and the newest.
-    package var postgres: SupportedPostgres
-    /// The highest `FeatureLevel` that it supports. A range, because two different builds call themselves 1.0.0.
-    package var featureLevels: ClosedRange<UInt32>
+    package var postgres: SupportedPostgres = SupportedPostgres(oldest: 14, newest: 18)
 
     package struct SupportedPostgres: Codable, Sendable, Hashable {
         package var oldest: Int
@@ -22,36 +22,17 @@ package struct ReleaseFacts: Codable, Sendable, Hashable {
 /// The versions this program knows of. A version made later is asked itself: `upgrade-check --binary PATH`.
 package enum ReleaseTable {
     package static let all: [ReleaseFacts] = [
-        ReleaseFacts(
-            version: "1.0.0",
-            notes: ["the first version with a stable configuration, state and protocol"], breakingChanges: [],
-            configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
-            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.first...FeatureLevel.plans),
-        ReleaseFacts(
-            version: "1.1.0", notes: ["a rollback to 1.0.0 is possible until `pgbastion upgrade finalize`"], breakingChanges: [],
-            configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
-            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.journals...FeatureLevel.journals),
-        ReleaseFacts(
-            version: "1.2.0",
-            notes: [
-                "a rollback to 1.1.0 stays possible until `pgbastion upgrade finalize`",
-                "a node can suspend its primary only after PostgreSQL was restarted there as a replica",
-            ], breakingChanges: [],
-            configVersion: 1, stateSchema: .init(readMin: 1, readMax: 1, write: 1), protocolRange: .init(min: 1, max: 1),
-            postgres: .init(oldest: 14, newest: 18), featureLevels: FeatureLevel.archivedTimelines...FeatureLevel.archivedTimelines),
+        ReleaseFacts(version: "1.0.0", featureLevel: 3), ReleaseFacts(version: "1.1.0", featureLevel: 4),
+        ReleaseFacts(version: "1.2.0", featureLevel: 5), own,
     ]
 
-    package static func release(_ version: String) -> ReleaseFacts? { all.first { $0.version == version } }
+    package static let own: ReleaseFacts = ReleaseFacts(
+        version: BuildInformation.version, featureLevel: FeatureLevel.supported,
+        notes: ["a rollback to 1.2.0 stays possible", "a cluster below feature level 5 is raised to it, which activates its sites"],
+        configVersion: BuildInformation.configurationVersion, stateSchema: BuildInformation.stateSchema,
+        protocolRange: BuildInformation.protocolRange)
 
-    /// This program; what it can do is said where it does it.
-    package static var own: ReleaseFacts {
-        let known = release(BuildInformation.version)
-        return ReleaseFacts(
-            version: BuildInformation.version, notes: known?.notes ?? [], breakingChanges: known?.breakingChanges ?? [],
-            configVersion: BuildInformation.configurationVersion, stateSchema: BuildInformation.stateSchema,
-            protocolRange: BuildInformation.protocolRange, postgres: known?.postgres ?? .init(oldest: 14, newest: 18),
-            featureLevels: FeatureLevel.supported...FeatureLevel.supported)
-    }
+    package static func release(_ version: String) -> ReleaseFacts? { all.first { $0.version == version } }
 }
 
 /// What the binary of the new version said when the client ran it (`--binary PATH`); the daemon runs no program it is told of.
@@ -63,8 +44,8 @@ package struct BinaryReport: Codable, Sendable, Hashable {
     package var `protocol`: BuildInformation.ProtocolRange
     /// Errors of `config validate` on this machine's file; empty when it is valid.
     package var configErrors: [String]
-    /// The highest `FeatureLevel` that it supports; nil in a report from a client of version 1.0.0.
-    package var featureLevel: UInt32?
+    /// The highest `FeatureLevel` that it supports.
+    package var featureLevel: UInt32
     /// The client's machine is no node, so it had no file to validate.
     package var lacksConfiguration: Bool?
 
@@ -85,8 +66,8 @@ package struct BinaryReport: Codable, Sendable, Hashable {
     var release: ReleaseFacts {
         let known = ReleaseTable.release(version)
         return ReleaseFacts(
-            version: version, notes: known?.notes ?? [], breakingChanges: known?.breakingChanges ?? [], configVersion: configVersion,
-            stateSchema: stateSchema, protocolRange: `protocol`, postgres: known?.postgres ?? ReleaseTable.own.postgres,
-            featureLevels: featureLevel.map { $0...$0 } ?? known?.featureLevels ?? ReleaseTable.own.featureLevels)
+            version: version, featureLevel: featureLevel, notes: known?.notes ?? [], breakingChanges: known?.breakingChanges ?? [],
+            configVersion: configVersion, stateSchema: stateSchema, protocolRange: `protocol`,
+            postgres: known?.postgres ?? ReleaseTable.own.postgres)
     }
 }

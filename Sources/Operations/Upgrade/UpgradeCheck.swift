@@ -24,11 +24,11 @@ package enum UpgradeCheckOperation: CatalogueOperation {
             program does not know; use --binary for that.
             """,
         parameters: [
-            ParameterDefinition(name: "to", kind: .text, help: "target version", example: "1.2.0"),
+            ParameterDefinition(name: "to", kind: .text, help: "target version", example: "1.3.0"),
             ParameterDefinition(
                 name: "binary", kind: .text,
                 help: "program or .deb of that version on this machine; it is run with `version` and `config validate`",
-                example: "/tmp/pgbastion-1.2.0"),
+                example: "/tmp/pgbastion-1.3.0"),
             ParameterDefinition(name: "sha256", kind: .text, help: "refuse to run --binary unless the file has this SHA-256"),
             ParameterDefinition(
                 name: "binary_report", kind: .text, help: "what that binary said, as JSON; the command line fills it in from --binary"),
@@ -36,7 +36,7 @@ package enum UpgradeCheckOperation: CatalogueOperation {
         ],
         errorCodes: [.notFound, .invalidRequest],
         examples: [
-            "pgbastion upgrade-check", "pgbastion upgrade-check --to 1.2.0",
+            "pgbastion upgrade-check", "pgbastion upgrade-check --to 1.3.0",
             "pgbastion upgrade-check --downgrade --binary /usr/bin/pgbastion.backup",
         ])
 

@@ -76,16 +76,10 @@ enum UpgradeChecks {
 
     /// RA20: a program below the committed level halts on the Raft log.
     private static func featureLevelRefusal(of target: ReleaseFacts, committed: UInt32) -> DiagnosisVerdict? {
-        let supported: ClosedRange<UInt32> = target.featureLevels
-        if committed > supported.upperBound {
-            return .fail(
-                "the cluster is at feature level \(committed), and this \(target.version) supports only level \(supported.upperBound)",
-                hint: "do not install it: it cannot read the Raft log, and a feature level is never lowered")
-        }
-        guard committed > supported.lowerBound else { return nil }
+        guard committed > target.featureLevel else { return nil }
         return .fail(
-            "the cluster is at feature level \(committed), which only some builds of \(target.version) support",
-            hint: "name the program with --binary PATH")
+            "the cluster is at feature level \(committed), and \(target.version) supports only level \(target.featureLevel)",
+            hint: "do not install it: it cannot read the Raft log, and a feature level is never lowered")
     }
 
     /// Nothing waits or runs: an upgrade restarts the daemons that carry it out.

@@ -31,8 +31,6 @@ package final class ProxySupervisor: @unchecked Sendable {
     package enum Departure: Sendable {
         /// Sessions go on, and the ports stay open for the next daemon.
         case keepPorts
-        /// Sessions go on. The next daemon may be of a version that opens the ports itself.
-        case closePorts
         case endSessions
     }
 
@@ -209,7 +207,6 @@ package final class ProxySupervisor: @unchecked Sendable {
             for link in links {
                 switch departure {
                 case .keepPorts: link.channel.sendAndWait(.awaitDaemon)
-                case .closePorts: link.channel.sendAndWait(.retire)
                 case .endSessions:
                     link.channel.sendAndWait(.stop)
                     link.waitForExit(atMost: Self.exitTimeout)

@@ -3,22 +3,21 @@ import ClusterModel
 /// Whom a node lets in, as far as it depends on the cluster it belongs to (RA19, RA20). What two hellos alone can tell is in
 /// `PeerHello.refusal`.
 package struct AdmissionRule: Sendable, Hashable {
-    /// nil: this node belongs to no cluster yet and lets everybody in.
+    /// nil: this node belongs to no cluster yet and lets in those of every cluster.
     package var clusterID: ClusterID?
     /// Removed for good, and in no present membership.
     package var removed: Set<MemberID>
     /// What every member must be able to read.
     package var featureLevel: UInt32
 
-    package init(clusterID: ClusterID? = nil, removed: Set<MemberID> = [], featureLevel: UInt32 = 1) {
+    package init(clusterID: ClusterID? = nil, removed: Set<MemberID> = [], featureLevel: UInt32 = FeatureLevel.floor) {
         self.clusterID = clusterID
         self.removed = removed
         self.featureLevel = featureLevel
     }
 
     package func admission(of hello: PeerHello, for purpose: PeerPurpose) -> PeerAdmission {
-        guard let clusterID else { return .accept }
-        guard hello.clusterID == nil || hello.clusterID == clusterID else {
+        if let clusterID, let other = hello.clusterID, other != clusterID {
             return .reject(code: .foreignState, message: "this node belongs to cluster \(clusterID.short)")
         }
         // A probe only asks who is there.
@@ -45,6 +44,10 @@ extension PeerHello {
         guard max(wireMin, own.lowerBound) <= min(wireMax, own.upperBound) else {
             return "node \"\(nodeName)\" (version \(version)) speaks wire versions \(wireMin) to \(wireMax), this node "
                 + "\(own.lowerBound) to \(own.upperBound)"
+        }
+        guard featureLevel >= FeatureLevel.floor else {
+            return "node \"\(nodeName)\" (version \(version)) is too old: a rolling upgrade starts from 1.2.0, "
+                + "so upgrade every member to 1.2.0 first"
         }
         guard featureLevel >= level else {
             return "node \"\(nodeName)\" (version \(version)) has feature level \(featureLevel), the cluster uses \(level)"

@@ -7,8 +7,6 @@ import Runbooks
 /// A node's machine as the local node of a run on another machine (decision 0073). It also relays requests to that node's daemon.
 struct RemoteRunNode: OperationInvoker {
     let machine: NodeMachine
-    /// The node's version does not serve a `RunNodeRequest`. Its backup commands are enough for the upgrade runbooks.
-    var isOlderVersion: Bool = false
 
     /// For the repository of `backup.setup`, which stores them.
     private static let credentialVariables: [String] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]
@@ -57,7 +55,6 @@ struct RemoteRunNode: OperationInvoker {
     }
 
     private func script(of call: OperationInvocation, isDryRun: Bool, fencing: UInt64?) throws(BastionError) -> MachineScript {
-        guard !isOlderVersion else { return try commandScript(of: call, isDryRun: isDryRun) }
         var reports: [String] = []
         for path in call.operation == RecoveryOperations.raftRecover.name ? call.list("with") : [] {
             guard let text = try Files.read(path) else { throw BastionError(.notFound, "there is no file \"\(path)\" on this machine") }
@@ -73,31 +70,10 @@ struct RemoteRunNode: OperationInvoker {
         return try RunNodeRequest.operation(operation).script
     }
 
-    /// Status 2 is a finding, not a failure.
-    private func commandScript(of call: OperationInvocation, isDryRun: Bool) throws(BastionError) -> MachineScript {
-        guard let definition = BackupOperations.definitions.first(where: { $0.name == call.operation }) else {
-            throw BastionError(.preconditionFailed, "\(call.operation) needs pgbastion 1.2.0 or later on \(machine.node)")
-        }
-        var (options, operands): ([String], [String]) = (["--output=json", "--no-input"] + (isDryRun ? ["--dry-run"] : []), [])
-        for argument in call.arguments.members ?? [] where argument.value != .bool(false) {
-            let values: [String] = (argument.value.elements ?? [argument.value]).map(\.plainText)
-            let option: String = "--" + argument.name.replacing("_", with: "-")
-            if definition.parameters.contains(where: { $0.name == argument.name && $0.position != nil }) {
-                operands += values
-            } else {
-                options += argument.value == .bool(true) ? [option] : values.map { "\(option)=\($0)" }
-            }
-        }
-        let words: [String] = definition.words + options + (operands.isEmpty ? [] : ["--"] + operands)
-        return MachineScript(
-            body: #"eval "pgbastion $words" || [ $? = 2 ]"#, variables: ["words": words.map(ShellWord.quoted).joined(separator: " ")])
-    }
-
     private func result(in output: NodeMachine.Output) throws(BastionError) -> OperationResult {
         for line in NodeMachine.shown(output.errorLines.joined(separator: "\n")).split(separator: "\n") {
             machine.console.note("  \(line)")
         }
-        guard !isOlderVersion else { return OperationResult(text: "", data: try OperationEnvelope(parsing: Array(output.text.utf8)).get()) }
         let answer: JSONValue = try RunNodeRequest.answer(in: output, node: machine.node)
         let lines: [String] = (answer["text"]?.string ?? "").split(separator: "\n").map { VisibleText.line(String($0)) }
         return OperationResult(text: lines.joined(separator: "\n"), data: answer["data"] ?? .object([]))

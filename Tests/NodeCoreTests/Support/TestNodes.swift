@@ -17,8 +17,6 @@ final class TestNodes {
     private(set) var peers: [String: [PeerEndpoint]] = [:]
     var measured: [String: [NodeMeasurement]] = [:]
     private(set) var logged: [String: [NodeEvent]] = [:]
-    /// Nodes of a release that does not count reports: it neither says nor reads that one still holds.
-    var released: Set<String> = []
     /// What was said so, by whom.
     private(set) var stillSaid: [String: Int] = [:]
     /// Nodes that hear nobody and are heard by nobody.
@@ -162,12 +160,7 @@ final class TestNodes {
         case .send(let to, let message, _):
             guard let target = nodes.keys.first(where: { member($0) == to }), !cut.contains(node), !cut.contains(target)
             else { return }
-            var message = message
-            if case .still = message {
-                stillSaid[node, default: 0] += 1
-                if released.contains(target) { halts.append("\(target) cannot read what \(node) says") }
-            }
-            if released.contains(node) { message = asReleased(message) }
+            if case .still = message { stillSaid[node, default: 0] += 1 }
             inbox.append((target, .message(from: member(node), message)))
         case .reply(let id, let result): replies[id] = result
         case .readConfirmed(let id, let isConfirmed): reads[id] = isConfirmed
@@ -236,20 +229,4 @@ func peerIdentity(_ node: String, cluster: ClusterID? = nil, kind: NodeKind = .w
 }
 func adding(_ node: String, learnerOnly: Bool = false) -> ClusterRequest {
     .addPeer(name: name(node), host: "host-\(node)", port: 7000, learnerOnly: learnerOnly)
-}
-
-/// What a release says that does not know the newer fields.
-private func asReleased(_ message: PeerMessage) -> PeerMessage {
-    func older(_ report: NodeReport) -> NodeReport {
-        var report = report
-        (report.number, report.heard) = (nil, nil)
-        return report
-    }
-    switch message {
-    case .node(.report(let report)): return .node(.report(older(report)))
-    case .node(.clusterReport(var report)):
-        for index in report.items.indices { report.items[index].report = older(report.items[index].report) }
-        return .node(.clusterReport(report))
-    default: return message
-    }
 }

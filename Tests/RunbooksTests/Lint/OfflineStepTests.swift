@@ -5,10 +5,10 @@ import Testing
 /// Steps that are carried out on this machine.
 struct OfflineStepTests {
     @Test(arguments: [
-        "archive: latest, dir: /srv, force: true, voters: [node1, node2], node: node1, allow_older: true",
+        "archive: latest, dir: /srv, node: node1",
         "archive: latest, as_new_node: true, assume_dead: true, override: [unsealed]",
     ])
-    func `a restore takes the parameters of version 1 and those of the command`(arguments: String) {
+    func `a restore takes the parameters of the command`(arguments: String) {
         let text = LintSupport.text(steps: "  - { id: a, run: restore.bootstrap, with: { \(arguments) } }\n")
         let before = LintSupport.lint(LintSupport.text(steps: "  - { id: a, run: restore.bootstrap }\n")).map(\.rule)
         #expect(LintSupport.lint(text).map(\.rule) == before)

@@ -17,11 +17,8 @@ final class FeatureChecker {
             guard machine.programLevel < state.featureLevel else { continue }
             sim.violate("RA20", "the cluster is at feature level \(state.featureLevel), and \(machine.name) at \(machine.programLevel)")
         }
-        if state.plans?.isEmpty == false, state.featureLevel < FeatureLevel.plans {
-            sim.violate("RA20", "an operation was scheduled at feature level \(state.featureLevel)")
-        }
-        if synchronous.wanted > 1, state.featureLevel < FeatureLevel.synchronousNodeCount {
-            sim.violate("RA20", "\(synchronous.wanted) synchronous replicas are wanted at feature level \(state.featureLevel)")
+        if !state.nodes.isEmpty, state.featureLevel < FeatureLevel.floor {
+            sim.violate("RA20", "a node was registered at feature level \(state.featureLevel)")
         }
         if state.featureLevel > sim.plan.programLevels.first ?? .max { sim.mark("feature level raised") }
         sim.archive?.applied(state)

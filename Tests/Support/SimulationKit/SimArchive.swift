@@ -45,7 +45,7 @@ final class SimArchive {
         lastAssigned = timeline
         guard let foreign else { return }
         if timeline == foreign.timeline.next { sim.mark("foreign timeline skipped") }
-        guard timeline == foreign.timeline, state.featureLevel >= FeatureLevel.archivedTimelines, sim.now - foreign.since > Self.reportTime
+        guard timeline == foreign.timeline, sim.now - foreign.since > Self.reportTime
         else { return }
         sim.violate("D59", "timeline \(timeline) is assigned, although the archive has it")
     }

@@ -54,7 +54,8 @@ package final class SimDaemon {
             name: machine.name, memberID: machine.memberID, daemon: DaemonIncarnation(rawValue: sim.random.wide()),
             host: machine.name.rawValue, raftPort: 7400, postgresPort: 5432, kind: machine.kind, clusterName: "simulated",
             clusterID: machine.isBootstrap ? machine.cluster : nil, mayInitialise: machine.isBootstrap, version: "1")
-        identity.programLevel = machine.programLevel
+        let founds: Bool = machine.isBootstrap && machine.disk.durable.snapshot == nil && machine.disk.durable.entries.count <= 1
+        identity.programLevel = founds ? sim.plan.foundingLevel ?? machine.programLevel : machine.programLevel
         do {
             node = try BastionNode(
                 identity: identity, durable: machine.disk.durable, settings: sim.plan.settings(of: machine.index),
@@ -222,9 +223,8 @@ package final class SimDaemon {
             observeInterval = interval.inNanoseconds
             if hurries, machine.kind == .data { observe() }
         case .peers(let peers):
-            guard sim.plan.encrypts, machine.programLevel >= FeatureLevel.proof else { return }
-            let proven = peers.map(\.memberID).filter { sim.machine($0)?.programLevel ?? 0 >= FeatureLevel.proof }
-            sim.after(0, on: process) { [self] in feed(.peersProven(Set(proven))) }
+            guard sim.plan.encrypts else { return }
+            sim.after(0, on: process) { [self] in feed(.peersProven(Set(peers.map(\.memberID)))) }
         case .encodeState(let state, let index):
             sim.after(sim.random.time(1...50), on: process) { [self] in
                 do { feed(.stateEncoded(index: index, try StateCodec.encode(state))) } catch { feed(.stateEncoded(index: index, nil)) }

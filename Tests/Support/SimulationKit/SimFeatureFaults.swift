@@ -36,7 +36,7 @@ final class SimFeatureFaults {
         case .breakReadiness:
             machine.postgres.promotionObstacle = "could not open configuration file"
             sim.after(random.time(1000...10_000)) { machine.postgres.promotionObstacle = nil }
-        case .upgrade: upgrade(sim.machines.first { $0.programLevel < FeatureLevel.supported })
+        case .upgrade: upgrade(sim.machines.first { $0.programLevel < SimPlan.nextLevel })
         case .finalizeUpgrade: sim.operators?.ask(.finalizeUpgrade)
         case .slowNetwork:
             (sim.network.weather.tailRate, sim.network.weather.tail) = (0.5, 50...random.real(200...1500))
@@ -140,7 +140,7 @@ final class SimFeatureFaults {
     private func upgrade(_ machine: SimMachine?) {
         guard let machine, machine.daemon.isAtWork, !machine.guardian.process.isFrozen else { return }
         machine.daemon.kill()
-        machine.programLevel = FeatureLevel.supported
+        machine.programLevel = SimPlan.nextLevel
     }
 
     /// SE12: one data volume in a run comes back as an older snapshot. The commits beyond the last position that the node has recorded

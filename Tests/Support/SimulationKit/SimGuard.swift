@@ -53,7 +53,9 @@ package final class SimGuard {
         daemonLife = life
         feed(.cluster(machine.cluster))
         // An older program knows no suspension.
-        feed(.useSuspension(timeout: machine.programLevel < FeatureLevel.supported ? nil : sim.plan.settings.policy.suspensionTimeout))
+        // A guard of 1.1.0, which cannot suspend, may run until its first restart.
+        let isOld: Bool = !sim.plan.programLevels.isEmpty && machine.programLevel < SimPlan.nextLevel
+        feed(.useSuspension(timeout: isOld ? nil : sim.plan.settings.policy.suspensionTimeout))
         return core?.status ?? GuardStatus(incarnation: GuardIncarnation(rawValue: 0))
     }
 

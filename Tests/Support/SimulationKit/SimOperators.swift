@@ -34,7 +34,7 @@ package final class SimOperators {
     private func add(_ machine: SimMachine, _ leader: SimMachine) {
         // RA20: the handshake refuses an older program.
         if machine.programLevel < leader.daemon.look({ $0.state.featureLevel }) ?? 0 {
-            machine.programLevel = FeatureLevel.supported
+            machine.programLevel = SimPlan.nextLevel
             return machine.daemon.kill()
         }
         let peer = PeerIdentity(

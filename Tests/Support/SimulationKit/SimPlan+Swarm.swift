@@ -82,9 +82,10 @@ extension SimPlan {
         }
         encrypts = random.chance(0.25)
         guard random.chance(0.2) else { return }
-        // The founder runs the oldest program, as in a cluster that is being upgraded.
-        let oldest = random.chance(0.5) ? FeatureLevel.first : FeatureLevel.plans
-        programLevels = (0..<nodes).map { $0 == 0 || random.chance(0.4) ? oldest : FeatureLevel.supported }
+        // Half of these clusters begin below the floor, as those of the first releases did.
+        foundingLevel = random.chance(0.5) ? FeatureLevel.first : nil
+        // The founder runs the older program, as in a cluster that is being upgraded.
+        programLevels = (0..<nodes).map { $0 == 0 || random.chance(0.4) ? FeatureLevel.supported : SimPlan.nextLevel }
         faults += [.upgrade, .upgrade, .finalizeUpgrade]
     }
 

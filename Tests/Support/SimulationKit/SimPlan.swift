@@ -66,6 +66,10 @@ package struct SimPlan: Sendable {
     package var witnesses = 0
     /// The feature level of each machine's program at first; empty: the present one.
     package var programLevels: [UInt32] = []
+    /// The level at which the cluster is created; nil: that of its founder's program.
+    var foundingLevel: UInt32?
+    /// Stands in for the next release, to which a cluster with `programLevels` is upgraded.
+    static let nextLevel: UInt32 = FeatureLevel.supported + 1
     package var archives = false
     /// A test restore archives a timeline of its own.
     package var hasForeignTimeline = false

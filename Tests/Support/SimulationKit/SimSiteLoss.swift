@@ -76,7 +76,7 @@ package struct SimSiteLoss {
 
     /// SE15: a replica beside the primary that has as much WAL as the chosen one is not passed over.
     private func losePrimary() {
-        guard state.featureLevel >= FeatureLevel.sites, !sim.plan.settings.policy.asksBeforePromotion else { return }
+        guard !sim.plan.settings.policy.asksBeforePromotion else { return }
         primary.destroy()
         guard sim.run(atMost: seconds(15), until: { sim.checks.newestState.lastToken > state.lastToken }),
             let certificate = sim.checks.newestState.certificates.last, let chosen = sim.machine(sim.checks.newestState.primary?.node)

@@ -202,7 +202,7 @@ package final class Simulation {
         guard replicas.count < 2 || possible == 0 || !state.synchronous.degraded else { return "degraded" }
         let mode = plan.settings.policy.synchronousMode
         guard possible < (mode == nil ? 2 : 1) || state.synchronous.mode == mode ?? .quorum else { return "the synchronous mode is wrong" }
-        if let count = plan.settings.policy.synchronousNodeCount, state.featureLevel >= FeatureLevel.synchronousNodeCount {
+        if let count = plan.settings.policy.synchronousNodeCount {
             let required = state.synchronous.current?.required
             guard required == min(count, possible) else { return "commits wait for \(required ?? 0) replicas, not \(count)" }
         }

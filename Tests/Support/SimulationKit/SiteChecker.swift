@@ -9,9 +9,6 @@ final class SiteChecker {
 
     func applied(_ state: ClusterState, _ sim: Simulation) {
         guard sim.plan.sites != nil else { return }
-        if state.featureLevel < FeatureLevel.sites, state.sitePolicy != nil || state.sortedNodes.contains(where: { $0.site != nil }) {
-            sim.violate("RA20", "the state has sites at feature level \(state.featureLevel)")
-        }
         if state.isStandby { isStrictlyRemote = false }
         guard state.lastToken > lastToken else { return }
         lastToken = state.lastToken
@@ -39,7 +36,7 @@ final class SiteChecker {
 
     /// CH13: what a healthy cluster has made of its sites; nil if all is as it should be.
     static func complaint(_ state: ClusterState, primary: NodeName, _ sim: Simulation) -> String? {
-        guard let sites = sim.plan.sites, state.featureLevel >= FeatureLevel.sites else { return nil }
+        guard let sites = sim.plan.sites else { return nil }
         if let node = state.sortedNodes.first(where: { $0.site != sim.site(of: sim.machine($0.name)) }) {
             return "\(node.name) has no site"
         }
