@@ -83,8 +83,7 @@ package struct RequestMetadata: Sendable, Codable, Hashable {
     package var runID: String?
     /// The fencing number of that run's lock: an older one is rejected.
     package var fencing: UInt64?
-    /// `--dry-run`: the leader makes its checks and answers with a plan. Never sent with a change: a member of an older release would
-    /// not know the word and carry the change out, so a rehearsal is a question of its own.
+    /// `--dry-run`: the leader makes its checks and answers with a plan. Never encoded: a rehearsal is a question of its own.
     package var rehearses = false
     package init(
         requestID: RequestID, idempotencyKey: RequestID? = nil, actor: String, reason: String? = nil,
@@ -101,18 +100,6 @@ package struct RequestMetadata: Sendable, Codable, Hashable {
 
     private enum CodingKeys: CodingKey {
         case requestID, idempotencyKey, actor, reason, overrides, runID, fencing
-    }
-
-    /// A member of an older release sends neither reason nor overrides.
-    package init(from decoder: any Decoder) throws {
-        let container = try decoder.container(keyedBy: CodingKeys.self)
-        requestID = try container.decode(RequestID.self, forKey: .requestID)
-        idempotencyKey = try container.decodeIfPresent(RequestID.self, forKey: .idempotencyKey)
-        actor = try container.decode(String.self, forKey: .actor)
-        reason = try container.decodeIfPresent(String.self, forKey: .reason)
-        overrides = try container.decodeIfPresent([String].self, forKey: .overrides) ?? []
-        runID = try container.decodeIfPresent(String.self, forKey: .runID)
-        fencing = try container.decodeIfPresent(UInt64.self, forKey: .fencing)
     }
 }
 
