@@ -18,8 +18,9 @@ from Lab import SOURCE, expect
 from Lab.clients import longest_pause
 from Lab.commands import run
 from Lab.loopback import DEBIAN, LONG_LEASE, PRIVATE_SOCKETS, wait
-from Lab.marks import loopback, needs_postgres, short
-from Postgres.upgrade_cluster import UpgradeCluster, sql
+from Lab.marks import loopback, short
+from Postgres import servers
+from Postgres.upgrade_cluster import UpgradeCluster, pair, sql
 
 pytestmark = [loopback, pytest.mark.major_upgrade]
 PAGE = (SOURCE / "docs" / "major-upgrade.md").read_text()
@@ -261,13 +262,10 @@ def clone(cluster):
 
 def create(lab, old, new, megabytes=2, uses_debian_layout=True, has_reflinks=False):
     lab.use_disk(has_reflinks)
-    cluster = lab.cluster(version=old, extra=f"{LONG_LEASE}backup: {{dir: {lab.directory}/backups}}\n", kind=UpgradeCluster)
+    extra = f"{LONG_LEASE}backup: {{dir: {lab.directory}/backups}}\n"
+    cluster = lab.cluster(version=servers.pinned(old), extra=extra, kind=UpgradeCluster)
     cluster.create(old, new, megabytes, uses_debian_layout)
     return cluster
-
-
-def pair(old, new, *marks):
-    return pytest.param(old, new, marks=[*needs_postgres(old, new), *marks])
 
 
 @pytest.mark.parametrize("old, new", [pair(15, 18, short)])

@@ -9,6 +9,7 @@ import subprocess
 import threading
 from contextlib import closing
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import pytest
 from Lab import expect
@@ -17,6 +18,7 @@ from Lab.loopback import LONG_LEASE, first_value, free_ports, query, wait
 from Lab.marks import loopback, needs_postgres, short
 from Lab.wire import Session
 from Postgres import servers
+from Postgres.upgrade_cluster import pair
 
 pytestmark = [loopback, pytest.mark.major_upgrade]
 LOGICAL = "wal_level = logical\n"
@@ -29,7 +31,7 @@ SLOT = "SELECT pg_create_logical_replication_slot('{}', 'pgoutput')"
 @dataclass
 class Shape:
     old: int | str
-    new: int
+    new: int | str
     # Each runs in its own transaction; `(database, statement)` in another database. {home} is the node's directory.
     statements: list = field(default_factory=list)
     settings: str = ""
@@ -64,6 +66,8 @@ SHAPES = {
         15, 18, ["CREATE ROLE app", "ALTER ROLE app SET force_parallel_mode = on"], "upgrade.pg_upgrade", "force_parallel_mode"),
     "view-of-a-removed-column": refused(
         16, 17, ["CREATE VIEW v AS SELECT checkpoints_timed FROM pg_stat_bgwriter"], "upgrade.pg_upgrade", "checkpoints_timed"),
+    "older-minor-release": refused(
+        16, "17.4", ["CREATE VIEW v AS SELECT checkpoints_timed FROM pg_stat_bgwriter"], "likely cause", "17.4 was released before 16."),
     "grant-on-a-removed-function": refused(
         14, 15, ["CREATE ROLE app", "GRANT EXECUTE ON FUNCTION pg_start_backup TO app"], "upgrade.pg_upgrade", "pg_start_backup"),
     "removed-extension": refused(16, 17, ["CREATE EXTENSION adminpack"], "upgrade.extensions", "adminpack"),
@@ -89,7 +93,7 @@ SHAPES = {
     "partitions-to-17": Shape(15, 17, [PARTITIONS], holds=HAS_STATISTICS),
     "partitions-to-18": Shape(16, 18, [PARTITIONS], holds=HAS_STATISTICS),
     "encodings-and-icu": Shape(
-        15, 18, ["CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0", "CREATE DATABASE bytes ENCODING SQL_ASCII TEMPLATE template0",
+        17, 18, ["CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0", "CREATE DATABASE bytes ENCODING SQL_ASCII TEMPLATE template0",
                  "CREATE DATABASE icu LOCALE_PROVIDER icu ICU_LOCALE 'de' TEMPLATE template0", """CREATE DATABASE "it's a=b \\ x" """,
                  ("icu", "CREATE TABLE t (s text PRIMARY KEY); INSERT INTO t VALUES ('ä')"),
                  ("bytes", "DO $$ BEGIN EXECUTE 'CREATE TABLE t' || E'\\344 ()'; END $$")]),
@@ -128,9 +132,13 @@ SHAPES = {
 SHORT = ["removed-setting-of-a-role"]
 
 
+def programs(version: int | str) -> Path:
+    return servers.programs(servers.pinned(version))
+
+
 def start(lab, old, new, size=1, settings="", initdb=(), is_running=False):
-    cluster = lab.cluster(size=size, version=old, extra=LONG_LEASE)
-    cluster.edit("{bin_dir:", f"{{upgrade_bin_dir: {servers.programs(new).resolve()}, bin_dir:", reload=False)
+    cluster = lab.cluster(size=size, version=servers.pinned(old), extra=LONG_LEASE)
+    cluster.edit("{bin_dir:", f"{{upgrade_bin_dir: {programs(new).resolve()}, bin_dir:", reload=False)
     node = cluster.nodes[0]
     node.initdb(*initdb, settings=node.own_settings * is_running + settings.format(home=node.home))
     (node.data / "more.conf").write_text("work_mem = 7MB\n")
@@ -142,7 +150,7 @@ def start(lab, old, new, size=1, settings="", initdb=(), is_running=False):
 
 
 def upgrade(node, new, *options):
-    return node.pgbastion("postgres", "upgrade", "--to", str(new), *options, check=False)
+    return node.pgbastion("postgres", "upgrade", "--to", str(servers.major(new)), *options, check=False)
 
 
 def expect_success(done):
@@ -152,7 +160,7 @@ def expect_success(done):
 def contents(node, new):
     """The names of the objects, the rows and the sequences' values. How an object is defined is spelled differently by each version."""
     dump = subprocess.run(
-        [servers.programs(new) / "pg_dumpall", "-h", node.run, "-p", str(node.port), "-U", "postgres"], capture_output=True, timeout=120)
+        [programs(new) / "pg_dumpall", "-h", node.run, "-p", str(node.port), "-U", "postgres"], capture_output=True, timeout=120)
     if dump.returncode:
         return None
     kept = rb"(?m)^(?:-- Name: .*|CREATE ROLE .*|SELECT pg_catalog\.(?:setval|lowrite).*|COPY (?s:.*?)\n\\\.$)"
@@ -163,8 +171,9 @@ def leftovers(node):
     return list(node.home.rglob("*pgbastion-upgrade-check*"))
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=needs_postgres(shape.old, shape.new) + [short] * (name in SHORT)) for name, shape in SHAPES.items()])
+@pytest.mark.parametrize("name", [
+    pytest.param(name, marks=needs_postgres(servers.pinned(shape.old), servers.pinned(shape.new)) + [short] * (name in SHORT))
+    for name, shape in SHAPES.items()])
 def test_shape(lab, name):
     shape = SHAPES[name]
     (node,) = start(lab, shape.old, shape.new, settings=shape.settings, initdb=shape.initdb).nodes
@@ -193,7 +202,7 @@ class Publisher(threading.Thread):
 
     def __init__(self, lab, version):
         super().__init__(daemon=True)
-        self.programs, self.data, self.port = servers.programs(version), lab.directory / "publisher", free_ports()
+        self.programs, self.data, self.port = programs(version), lab.directory / "publisher", free_ports()
         self.address, self.is_over = ("127.0.0.1", self.port), False
         run(self.programs / "initdb", "-D", self.data, "-U", "postgres", "--auth=trust", "--no-sync")
         options = f"-p {self.port} -k {self.data} -c wal_level=logical -c fsync=off"
@@ -215,9 +224,7 @@ def rows(address):
     return first_value(query(address, "SELECT count(*) || ' ' || coalesce(sum(i), 0) FROM t"))
 
 
-@pytest.mark.parametrize(
-    "old, new",
-    [pytest.param(old, new, marks=needs_postgres(old, new) + [short] * (old == 15)) for old, new in [(14, 15), (15, 18), (17, 18)]])
+@pytest.mark.parametrize("old, new", [pair(14, 15), pair(15, 18, short), pair(17, 18)])
 def test_subscription_goes_on(lab, old, new):
     """With changes before, during and after the upgrade; and after a switchover, which needs the position on the replica too."""
     publisher = Publisher(lab, old)
@@ -242,7 +249,7 @@ def test_subscription_goes_on(lab, old, new):
     wait(f"the subscriber has exactly the rows {expected}", 60, lambda: rows(second.socket) == expected)
 
 
-@pytest.mark.parametrize("old, new", [pytest.param(17, 18, marks=needs_postgres(17, 18))])
+@pytest.mark.parametrize("old, new", [pair(17, 18)])
 def test_consumer_keeps_its_slot(lab, old, new):
     (node,) = start(lab, old, new, settings=LOGICAL).nodes
     subscriber = Publisher(lab, old)
@@ -254,7 +261,7 @@ def test_consumer_keeps_its_slot(lab, old, new):
     wait("the consumer goes on", 60, lambda: rows(subscriber.address) == "2 3")
 
 
-@pytest.mark.parametrize("old, new", [pytest.param(17, 18, marks=needs_postgres(17, 18))])
+@pytest.mark.parametrize("old, new", [pair(17, 18)])
 def test_rollback_returns_a_slot_that_was_left_behind(lab, old, new):
     cluster = start(lab, old, new, settings=LOGICAL)
     (node,) = cluster.nodes
@@ -268,7 +275,7 @@ def test_rollback_returns_a_slot_that_was_left_behind(lab, old, new):
     expect(any("INSERT" in change for change in changes), f"the pending change is lost: {changes}")
 
 
-@pytest.mark.parametrize("old, new", [pytest.param(15, 18, marks=needs_postgres(18))])
+@pytest.mark.parametrize("old, new", [pair(15, 18)])
 def test_rehearsal_beside_changes_of_schema_and_tablespaces(lab, old, new):
     """The copy replays the WAL of these changes, and must never write where the server has its files."""
     (node,) = start(lab, old, new).nodes
@@ -299,8 +306,7 @@ def test_rehearsal_beside_changes_of_schema_and_tablespaces(lab, old, new):
         expect(passes or "tablespace was created or dropped" in dry.stdout + dry.stderr, dry.stderr)
 
 
-@pytest.mark.parametrize("old, new", [
-    pytest.param(15, 18, marks=[*needs_postgres(18), short]), pytest.param(14, 17, marks=needs_postgres(14, 17))])
+@pytest.mark.parametrize("old, new", [pair(15, 18, short), pair(14, 17)])
 def test_rehearsal_beside_a_vacuum(lab, old, new):
     """Without `wal_log_hints` and checksums, its WAL records have no page image, and refer to pages that are empty in the copy."""
     (node,) = start(lab, old, new, settings="autovacuum_naptime = 1\n", is_running=True).nodes
@@ -312,7 +318,7 @@ def test_rehearsal_beside_a_vacuum(lab, old, new):
     expect_success(upgrade(node, new, "--keep-none", "--dry-run"))
 
 
-@pytest.mark.parametrize("old, new", [pytest.param(15, 18, marks=needs_postgres(18))])
+@pytest.mark.parametrize("old, new", [pair(15, 18)])
 def test_daemon_killed_in_a_rehearsal(lab, old, new):
     (node,) = start(lab, old, new).nodes
     postmaster = node.postmaster()

@@ -3,9 +3,11 @@
 import os
 from contextlib import closing
 
+import pytest
 from Lab import expect
 from Lab.clients import Ledger, Writer
 from Lab.loopback import DEBIAN, Cluster, first_value, query, wait
+from Lab.marks import needs_postgres
 from Lab.wire import Session
 from Postgres import servers
 
@@ -28,6 +30,11 @@ DIGEST = "SELECT count(*) || ' ' || sum(hashtextextended(t::text, 0)::numeric) F
 TABLES = ["orders", "documents", "totals", "bulk", "(SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata)"]
 
 
+def pair(old: int, new: int, *marks: pytest.MarkDecorator) -> object:
+    """The parameters of a test that upgrades between the pinned releases of these versions."""
+    return pytest.param(old, new, marks=[*needs_postgres(servers.pinned(old), servers.pinned(new)), *marks])
+
+
 def sql(node, statement):
     """The first value from the database with the test's data."""
     return first_value(query(node.socket, statement, database=DATABASE, within=900))
@@ -38,7 +45,8 @@ class UpgradeCluster(Cluster):
     directory that cannot be renamed, like a mount point."""
 
     def create(self, old_version, new_version, megabytes, uses_debian_layout):
-        self.old_version, self.new_version, self.new_programs = old_version, new_version, servers.programs(new_version).resolve()
+        self.old_version, self.new_version = old_version, new_version
+        self.new_programs = servers.programs(servers.pinned(new_version)).resolve()
         self.megabytes, self.ledger = megabytes, Ledger("written")
         self.debian_name = "upgraded" if uses_debian_layout else None
         fixed = self.nodes[1].home / "volume" / "data"

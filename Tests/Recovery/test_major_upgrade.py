@@ -6,13 +6,14 @@ import pytest
 from Lab import expect, pages, wait
 from Lab.clients import Client
 from Lab.commands import run
+from Lab.machine import Machine
 from Lab.marks import needs_postgres
 from Lab.wire import Session
 from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, base_backup
 from Postgres import servers
 from runbook_runs import report, run_unattended
 
-pytestmark = [pytest.mark.major_upgrade, *needs_postgres(14, 18)]
+pytestmark = [pytest.mark.major_upgrade, *needs_postgres(*map(servers.pinned, (14, 15, 18)))]
 PAGE = "docs/major-upgrade.md"
 SPACE = "/var/lib/postgresql/space"
 SCHEMA = f"""
@@ -88,7 +89,7 @@ def version_of(node):
 
 def install(node, version):
     """Puts conda-forge's programs where Debian's package has them. They look for time zones at the place of their first installation."""
-    source, target = servers.programs(version).resolve().parent, f"/usr/lib/postgresql/{version}"
+    source, target = servers.programs(version).resolve().parent, f"/usr/lib/postgresql/{servers.major(version)}"
     if not node.path(target).exists():
         run("cp", "--archive", source, node.path(target))
         # Made at each boot, because that place may be below /tmp.
@@ -96,10 +97,18 @@ def install(node, version):
         node.run(f"cat >{rule} && systemd-tmpfiles --create {rule}", stdin=f'L "{source}" - - - - {target}\n', log=False)
 
 
-def prepared_site(lab):
-    nodes = lab.cluster(3)
+def install_pinned(nodes: list[Machine], *versions: int) -> None:
+    """Also in place of Debian's programs, so that both sides of an upgrade come from one source."""
     for node in nodes:
-        install(node, 18)
+        for version in versions:
+            node.run(f"rm -rf /usr/lib/postgresql/{version}")
+            install(node, servers.pinned(version))
+
+
+def prepared_site(lab):
+    install_pinned(lab.nodes(3), 15)
+    nodes = lab.cluster(3)
+    install_pinned(nodes, 18)
     return Site(lab, nodes)
 
 
@@ -144,7 +153,7 @@ def test_page(lab):
     for node in nodes:
         set_bin_dir(node, 18)
         node.run("systemctl restart pgbastion && pgbastion wait healthy --timeout 2m")
-        node.run("dpkg --purge --force-depends --no-triggers postgresql-15 postgresql-client-15 && test ! -e /usr/lib/postgresql/15/bin")
+        node.run("dpkg --purge --force-depends --no-triggers postgresql-15 postgresql-client-15 && rm -rf /usr/lib/postgresql/15")
     site.verify(18, nodes)
     for node in nodes:
         node.power_off()
@@ -220,8 +229,7 @@ def test_vetoed_promotion(lab):
 
 def test_pgbackrest(lab):
     """From 14 to 15, the newest version that Debian 12's pgBackRest knows. Ends with the upgrade of a single node."""
-    for name in ("node1", "node2"):
-        install(lab.machine(name), 14)
+    install_pinned(lab.nodes(2), 14, 15)
     node1, node2 = nodes = archiving_cluster(lab, 2, settings={"postgresql.bin_dir": "/usr/lib/postgresql/14/bin"})
     site = Site(lab, nodes)
 
