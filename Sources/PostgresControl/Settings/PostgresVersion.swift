@@ -22,6 +22,16 @@ struct PostgresVersion: Sendable, Hashable {
     /// A replica has logical slots of its own, with consumers of their own.
     var decodesOnReplicas: Bool { major >= 16 }
 
+    /// Orders the minor releases of different major versions, which appear together: those of one day have the same round, numbered as in
+    /// version 14. It is nil for a major version that is not listed.
+    ///
+    /// Source: the announcements of 14.6 with 13.9 and 15.1, of 14.23 with 15.18, 16.14, 17.10 and 18.4, and of 14.24 with 18.6; 18.5 was
+    /// never released. Limit: a later release of one version alone, or another skipped number, needs a correction here.
+    func releaseRound(minor: Int) -> Int? {
+        let offsets: [Int: Int] = [13: -3, 14: 0, 15: 5, 16: 9, 17: 13, 18: minor < 6 ? 19 : 18]
+        return offsets[major].map { $0 + minor }
+    }
+
     /// For `initdb`, which enables them by default from version 18 on.
     func checksumOptions(isEnabled: Bool) -> [String] { isEnabled ? ["--data-checksums"] : major >= 18 ? ["--no-data-checksums"] : [] }
 

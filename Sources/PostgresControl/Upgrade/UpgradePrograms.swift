@@ -142,8 +142,17 @@ struct UpgradePrograms: Sendable {
             report.name.hasSuffix(".txt") ? report.lines : report.lines.filter { $0.contains("ERROR:") || $0.contains("FATAL:") }
         }
         let words: [Substring] = (explanation.prefix(8) + findings.prefix(8)).flatMap { $0.split(separator: " ") }
+        // A check of `pg_upgrade` that lists objects has named the cause itself.
+        let advice: String? = reports.contains { $0.name.hasSuffix(".txt") } ? nil : await releaseAdvice()
         throw BastionError(
-            .failed, "pg_upgrade failed", detail: words.isEmpty ? result.status : words.joined(separator: " "), hint: "see \(log)")
+            .failed, "pg_upgrade failed", detail: words.isEmpty ? result.status : words.joined(separator: " "),
+            hint: advice.map { "\($0), or see \(log)" } ?? "see \(log)")
+    }
+
+    private func releaseAdvice() async -> String? {
+        let source: String? = await OutsideProgram.output(oldRunner.binDirectory + "/postgres", ["--version"])
+        let target: String? = await OutsideProgram.output(runner.binDirectory + "/postgres", ["--version"])
+        return MinorRelease.advice(source: source ?? "", target: target ?? "")
     }
 
     /// They are in the new data directory, which is deleted after a failure.
