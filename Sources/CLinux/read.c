@@ -8,7 +8,7 @@
 // read(2) for everything that is linked into the program, the event loops above all. Linux hands the error of a lost route
 // to the next read of a TCP session, and for a null route (`ip route add blackhole`) that error is EINVAL. The event loops
 // take EINVAL for a mistake of the program and end it, with every session of every client. It is a lost connection, and so
-// it is called here. Decision 0024. Hidden: shared libraries go on with the C library's own.
+// it is called here. Hidden: shared libraries go on with the C library's own.
 __attribute__((visibility("hidden"))) ssize_t pgb_read(int fd, void *buffer, size_t size) __asm__("read");
 
 ssize_t pgb_read(int fd, void *buffer, size_t size) {

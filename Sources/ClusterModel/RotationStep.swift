@@ -1,4 +1,4 @@
-/// The two changes of the replicated state in `secrets rotate` (decision 0055). The Raft leader's daemon generates the secrets.
+/// The two changes of the replicated state in `secrets rotate`. The Raft leader's daemon generates the secrets.
 package enum RotationStep: Sendable, Codable, Hashable {
     /// New secrets become valid beside the old ones. `retiring`: the digests of the cluster secrets that the members accept now.
     case begin(generation: UInt64, retiring: [String])

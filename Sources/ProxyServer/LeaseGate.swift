@@ -22,7 +22,7 @@ package struct LeaseDeadline: Sendable, Hashable, Codable {
 /// Whether bytes of this node's primary may still reach a client (PX9): asked by the proxy for each piece of data.
 ///
 /// The deadline is the last one that the guard reported: never later than the guard's own, which only an order to this
-/// guard can lower, and then the guard fences before it answers (decision 0020). Without a daemon it is not renewed.
+/// guard can lower, and then the guard fences before it answers. Without a daemon it is not renewed.
 final class LeaseGate: Sendable {
     private let deadline = Atomic<Int64>(.max)
     private let suspended = Atomic<Int64>(.max)

@@ -9,7 +9,7 @@ import RaftIO
 import Telemetry
 
 /// ST11: an older copy of the Raft directory was put back. It has forgotten votes and entries, so it takes part in nothing;
-/// what happens instead depends on whether the cluster still lives (decision 0018).
+/// what happens instead depends on whether the cluster still lives.
 package struct OldCopy: Sendable {
     package enum Outcome: Sendable {
         /// Moved aside; this node starts empty and asks a member to take it back.

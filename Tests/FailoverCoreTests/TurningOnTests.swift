@@ -3,7 +3,7 @@ import FailoverCore
 import FoundationEssentials
 import Testing
 
-/// Decision 0021: until a first set is settled, the promise is that of mode `off` (SE6, D17, D19).
+/// Until a first set is settled, the promise is that of mode `off` (SE6, D17, D19).
 @Suite struct TurningOnTests {
     @Test func `waiting that is being turned on promises what off promised until it is settled (D17, SE2)`() {
         let bench = turningOn()

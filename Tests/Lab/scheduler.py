@@ -1,4 +1,4 @@
-"""Runs pytest's tests side by side, each in a process of its own; a test that uses `lab` also gets namespaces (decision 0069)."""
+"""Runs pytest's tests side by side, each in a process of its own; a test that uses `lab` also gets namespaces."""
 
 import hashlib
 import json

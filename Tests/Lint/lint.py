@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Lints every Swift, Python and shell file that baseline.txt does not exempt (decision 0045).
+"""Lints every Swift, Python and shell file that baseline.txt does not exempt. A list also works in a clone without history.
 
 Exit status: 0 clean, 1 findings, 2 a linter could not be installed or run.
 """

@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import Testing
 
-/// An answer of the kernel that the event loops take for impossible (decision 0024).
+/// An answer of the kernel that the event loops take for impossible.
 @Suite struct LostRouteTests {
     /// A null route to the peer answers a read with EINVAL. So does a stream socket that was never connected, without any route.
     @Test func `a read that is answered with EINVAL ends the session, not the program`() async throws {

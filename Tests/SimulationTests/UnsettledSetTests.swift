@@ -3,7 +3,7 @@ import FailoverCore
 import SimulationKit
 import Testing
 
-/// A primary that dies before its synchronous set is settled is replaced all the same (SE2, SE8; decisions 0021 and 0022).
+/// A primary that dies before its synchronous set is settled is replaced all the same (SE2, SE8, SE9).
 @Suite struct UnsettledSetTests {
     @Test(arguments: 1...12)
     func `a primary lost while waiting is turned on is replaced (SE6)`(seed: Int) throws {

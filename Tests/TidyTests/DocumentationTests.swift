@@ -39,7 +39,7 @@ import Testing
                 }
             }
         }
-        let lost = pages.keys.filter { $0.hasPrefix("docs/") && !reached.contains($0) && $0 != "docs/decisions/template.md" }
+        let lost = pages.keys.filter { $0.hasPrefix("docs/") && !reached.contains($0) }
         #expect(lost.isEmpty, "nothing leads to \(lost.sorted())")
     }
 }

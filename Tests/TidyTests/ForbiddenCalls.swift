@@ -73,7 +73,7 @@ enum Exceptions {
     static let list: [Entry] = [
         Entry(
             rule: "recursive deletion", path: "Sources/PostgresControl/Files/TreeDeleter.swift",
-            reason: "the one place that deletes, after proving ownership (decision 0049)"),
+            reason: "the one place that deletes, after proving ownership"),
         Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/StoreFiles.swift", reason: "the files of one Raft snapshot; no recursion"),
         Entry(rule: "rmdir", path: "Sources/RaftIO/Storage/StoppedCopy.swift", reason: "a temporary copy, by a fixed list of names"),
         Entry(rule: "rmdir", path: "Sources/Recovery/ArchiveUnpacking.swift", reason: "undoes exactly what it has just unpacked"),

@@ -1,4 +1,4 @@
-/// Who may import whom: the table of `docs/architecture.md`, with the deviations of `docs/decisions/`.
+/// Who may import whom: the table of `docs/architecture.md`.
 enum LayerTable {
     /// Modules of the system and the toolchain that adapters and what is above them may use.
     static let systemModules: Set<String> = ["Glibc", "Dispatch", "Synchronization"]
@@ -11,24 +11,24 @@ enum LayerTable {
     private static let nio: Set<String> = ["NIOCore", "NIOPosix"]
 
     static let layers: [String: Layer] = [
-        // Decision 0035: a library without state, time or randomness.
+        // A library without state, time or randomness.
         "Digests": Layer(level: 0, modules: ["COpenSSL"]),
         "ClusterModel": Layer(level: 0, modules: ["Digests"]),
         "RaftCore": Layer(level: 0, modules: []),
         "FailoverCore": Layer(level: 1, modules: ["ClusterModel", "Digests"]),
         "NodeCore": Layer(level: 1, modules: ["ClusterModel", "RaftCore", "FailoverCore", "Digests"]),
-        // Decision 0049: what may be deleted, and what survives a clone.
+        // What may be deleted, and what survives a clone.
         "DataCore": Layer(level: 1, modules: ["ClusterModel"]),
         // Decision 0054: one reading of pg_hba.conf for the proxy, the server's node and the commands.
         "AccessRules": Layer(level: 1, modules: ["ClusterModel", "Digests"]),
-        // Decision 0033: what this program was built from.
+        // What this program was built from.
         "Operations": Layer(level: 2, modules: ["ClusterModel", "AccessRules", "CEmbedded"]),
         "Runbooks": Layer(level: 2, modules: ["ClusterModel", "Operations", "Digests"]),
-        // Decision 0027: one library for TLS, hashes and certificates, below all adapters that need it.
+        // One library for TLS, hashes and certificates, below all adapters that need it.
         "Secrecy": Layer(level: 2, modules: ["ClusterModel", "Digests", "COpenSSL", "Glibc", "NIOCore", "NIOTLS"]),
-        // Decision 0068: files, processes and PostgreSQL's text files, for everything above it.
+        // Files, processes and PostgreSQL's text files, for everything above it.
         "Host": Layer(level: 2, modules: systemModules.union(["ClusterModel", "CLinux", "Subprocess", "SystemPackage"])),
-        // Decision 0003: the store speaks of nodes and clusters, and digests what it keeps.
+        // The store speaks of nodes and clusters, and digests what it keeps.
         "RaftIO": Layer(
             level: 3,
             modules: nio.union([
@@ -36,16 +36,16 @@ enum LayerTable {
             ])),
         "PostgresControl": Layer(
             level: 3, modules: ["ClusterModel", "DataCore", "AccessRules", "Digests", "CLibPQ", "CLinux"]),
-        // Decision 0002: GuardCore is pure and lives in FailoverCore.
+        // GuardCore is pure and lives in FailoverCore.
         "Guard": Layer(level: 3, modules: ["ClusterModel", "FailoverCore", "CLinux"]),
         // Decision 0051: its own event loops; of SwiftNIO only the byte buffer.
         "ProxyServer": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", "NIOCore"]),
         "VirtualIP": Layer(level: 3, modules: ["ClusterModel", "CLinux"]),
         "BackupArchive": Layer(level: 3, modules: ["ClusterModel", "Digests", "CLibArchive", "CLinux"]),
         "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "CLibYAML"]),
-        // Decision 0031: files that are built into the program.
+        // Files that are built into the program.
         "Telemetry": Layer(level: 3, modules: ["ClusterModel", "CEmbedded", "Logging", "Metrics", "CoreMetrics"]),
-        // Decision 0004: the vocabulary of the library it adapts.
+        // The vocabulary of the library it adapts.
         "HTTPAPI": Layer(
             level: 4,
             modules: nio.union([
@@ -53,7 +53,7 @@ enum LayerTable {
                 "ServiceLifecycle",
             ])),
         "CommandLineInterface": Layer(level: 4, modules: ["ClusterModel", "Operations", "Runbooks", "Digests", "ArgumentParser"]),
-        // Decision 0068: from here on a target may import every adapter and interface, and the targets that are named.
+        // From here on a target may import every adapter and interface, and the targets that are named.
         "LocalNode": Layer(level: 5, modules: []),
         "Backups": Layer(level: 6, modules: ["LocalNode"]),
         "Recovery": Layer(level: 6, modules: ["Backups", "LocalNode"]),
@@ -63,7 +63,7 @@ enum LayerTable {
         "RunbookHost": Layer(level: 6, modules: ["Backups", "Diagnostics", "LocalNode", "LocalSandbox", "PatroniMigration", "Recovery"]),
         "NodeDaemon": Layer(level: 6, modules: ["Backups", "Diagnostics", "LocalNode", "PatroniMigration", "Recovery"]),
         "Bastion": Layer(level: 7, modules: ["LocalNode", "NodeDaemon"]),
-        // Decision 0007: local commands answer with the catalogue's JSON values.
+        // Local commands answer with the catalogue's JSON values.
         "pgbastion": Layer(
             level: 8,
             modules: [
@@ -76,7 +76,7 @@ enum LayerTable {
     static func allowed(in target: String) -> Set<String>? {
         guard let layer = layers[target] else { return nil }
         var modules = layer.modules
-        // Decision 0001.
+        // For JSON. The payloads of RaftCore are bytes.
         if target != "RaftCore" { modules.insert("FoundationEssentials") }
         if (5...7).contains(layer.level) {
             modules.formUnion(layers.filter { $0.value.level <= 4 && $0.key != "CommandLineInterface" }.keys)

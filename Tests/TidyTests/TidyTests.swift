@@ -15,7 +15,7 @@ import Testing
         for file in tree.swiftFiles {
             guard let target = file.target else { continue }
             guard let allowed = LayerTable.allowed(in: target) else {
-                report(file, 0, "target \"\(target)\" is not in LayerTable", "a decision record and a row in the table")
+                report(file, 0, "target \"\(target)\" is not in LayerTable", "a row in the table")
                 continue
             }
             for (number, module) in imports(of: file) where !allowed.contains(module) {
@@ -75,7 +75,7 @@ import Testing
     @Test func `nothing waits inside a tuple`() {
         for file in tree.swiftFiles {
             for line in WaitingTuples.lines(in: file.code) {
-                report(file, line, "an `await` inside a tuple, or a task group of tuples", "a value bound before, a struct (decision 0026)")
+                report(file, line, "an `await` inside a tuple, or a task group of tuples", "a value bound before, a struct")
             }
         }
     }

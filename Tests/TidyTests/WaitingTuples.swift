@@ -1,4 +1,7 @@
-/// Finds what decision 0026 forbids: an `await` inside a tuple, and task groups of tuples.
+/// Finds an `await` inside a tuple, and task groups of tuples. With optimization, Swift 6.3.1 miscompiles a returned tuple of which one
+/// part is known before a suspension and another after it: the program crashes, or loses the result. A debug build is correct.
+///
+/// Source: swiftlang/swift pull requests 91911 (the fix) and 92155 (its revert). The rule can go once every supported toolchain is fixed.
 enum WaitingTuples {
     /// Line numbers, from 1.
     static func lines(in code: [String]) -> [Int] {

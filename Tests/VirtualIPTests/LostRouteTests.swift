@@ -2,7 +2,7 @@ import Glibc
 import PostgresTestKit
 import Testing
 
-/// What an administrator types to isolate a host (decision 0024). Needs root.
+/// What an administrator types to isolate a host. Needs root.
 @Suite(.serialized) struct LostRouteTests {
     @Test func `a null route to the peer ends a TCP session as a lost connection`() throws {
         let wire = try Wire()

@@ -4,7 +4,7 @@ import Host
 import Operations
 
 /// `backup setup`: pgBackRest on every data node, archiving, the first backup and a drill. It keeps no journal, because every
-/// step looks at what is there (decision 0067).
+/// step looks at what is there.
 package struct BackupSetup {
     /// Limit: for the rolling restart.
     private static let restartTimeout: Duration = .seconds(3_600)

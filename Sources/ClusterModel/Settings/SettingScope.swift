@@ -1,4 +1,4 @@
-/// Who may set a PostgreSQL setting, and where (decision 0058). Whether it exists and takes a value is PostgreSQL's to say.
+/// Who may set a PostgreSQL setting, and where. Whether it exists and takes a value is PostgreSQL's to say.
 ///
 /// - Safety: The cluster state applies these lists, so a change to them needs a new `FeatureLevel`.
 package enum SettingScope: Sendable, Hashable {

@@ -57,7 +57,7 @@ extension CommandEntry {
 /// The one command type the argument parser sees; `entry` says which command it is for the present call.
 ///
 /// The parser finds a command's arguments by reflection on a fresh value and reads them through `Decodable`. Both are
-/// given by hand here, so that no parameter list has to be repeated as stored properties (decision 0010).
+/// given by hand here, so that no parameter list has to be repeated as stored properties.
 private struct ProjectedCommand: ParsableCommand, CustomReflectable {
     @TaskLocal static var entry = CommandEntry(HelpCommand())
     @TaskLocal static var given = GivenValues()

@@ -97,7 +97,7 @@ package struct VirtualAddressLease: Sendable {
         package var holdsLease: Bool
         /// The server is being stopped for a switchover away from this node.
         package var isHandingOver: Bool
-        /// The guard's deadline; nil: the lease has no end (decision 0009).
+        /// The guard's deadline; nil: the lease has no end.
         package var deadline: ClockStamp?
         package var leaseDuration: Duration
         package var hasHold: Bool

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// How long a grant counts (decision 0009).
+/// How long a grant counts.
 package enum LeaseMode: String, Sendable, Codable, Hashable {
     /// The lease ends at its deadline; the guard fences before it.
     case timed

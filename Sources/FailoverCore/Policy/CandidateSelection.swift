@@ -131,7 +131,7 @@ package struct CandidateSelection: Sendable, Hashable {
     }
 
     /// SE6: mode `off` within `failover.max_lag_threshold`, or what an operator allowed. Another mode counts from the moment
-    /// its first set is settled (decision 0021).
+    /// its first set is settled.
     private static func isAllowed(_ q: Question, loss: UInt64?) -> Bool {
         if let allowance = q.state.operation?.allowDataLossBytes {
             // An unlimited allowance covers an unknown loss as well.

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// A cluster with a primary becomes a standby cluster (decision 0059). It is a switchover whose target is in another cluster.
+/// A cluster with a primary becomes a standby cluster. It is a switchover whose target is in another cluster.
 extension FailoverPolicy {
     /// Phase `stop`. D37: the lease is released only when the other cluster has the last record, or can never get it.
     mutating func demote(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {

@@ -123,7 +123,7 @@ extension FailoverPolicy {
         }
     }
 
-    /// Decision 0009: with exactly one data node fencing would only hurt.
+    /// With exactly one data node fencing would only hurt.
     private func endlessLease(_ c: PolicyContext, _ d: inout PolicyDecision) {
         guard c.state.leases.mode == .timed, !memory.wantsTimedLease, let since = memory.oneDataNodeSince,
             c.now.since(since) >= settings.soleAfter, let primary = c.state.primary, primary.phase == .serving,

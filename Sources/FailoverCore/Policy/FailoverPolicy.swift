@@ -43,7 +43,7 @@ package struct FailoverPolicy: Sendable {
         memory.receive(pledge, now: now)
     }
 
-    /// A second data node is to be registered while the lease has no end (decision 0009).
+    /// A second data node is to be registered while the lease has no end.
     package mutating func requireTimedLease() { memory.wantsTimedLease = true }
 
     /// Why the running operation waits, for `explain` and the status line.

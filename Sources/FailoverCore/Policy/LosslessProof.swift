@@ -60,7 +60,7 @@ package struct LosslessProof: Sendable, Hashable {
     /// The proof that a failover in this state needs.
     ///
     /// A later primary that served was appointed with everything that was acknowledged under the rules before its own, which
-    /// are still in the list: whoever has the WAL up to the fork, on its timeline or its parent's, has all of that (decision 0022).
+    /// are still in the list: whoever has the WAL up to the fork, on its timeline or its parent's, has all of that.
     package init(state: ClusterState, pledges: [NodeName: Pledge]) {
         let lineage = state.servedLineage
         var forks: [FencingToken: WALPosition] = [:]

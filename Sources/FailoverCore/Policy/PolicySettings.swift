@@ -80,7 +80,7 @@ package struct PolicySettings: Sendable, Hashable {
     /// A demotion waits this much longer than `stopTimeout` for the other cluster to confirm the last record.
     package var upstreamTimeout: Duration = .seconds(5)
     package var settleTimeout: Duration = .seconds(30)
-    /// Decision 0009: exactly one data node for this long makes the lease endless.
+    /// Exactly one data node for this long makes the lease endless.
     package var soleAfter: Duration = .seconds(30)
     /// DE7: a report older than this says nothing.
     package var reportMaxAge: Duration = .milliseconds(1500)

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// What `secrets rotate` has generated (decision 0055).
+/// What `secrets rotate` has generated.
 ///
 /// - Safety: It is in no archive, export or digest of the state (`ArchivedState`).
 package struct ClusterSecrets: Sendable, Codable, Hashable {

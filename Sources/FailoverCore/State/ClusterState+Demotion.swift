@@ -12,7 +12,7 @@ package struct DemotionOrder: Sendable, Codable, Hashable {
     }
 }
 
-/// How a cluster with a primary became a standby cluster (decision 0059).
+/// How a cluster with a primary became a standby cluster.
 package struct DemotionRecord: Sendable, Codable, Hashable {
     /// The last primary, and where its WAL ended.
     package var node: NodeName

@@ -1,7 +1,7 @@
 import ClusterModel
 import Operations
 
-/// The cluster in Patroni's terms, for every route that Patroni's clients read (decision 0057).
+/// The cluster in Patroni's terms, for every route that Patroni's clients read.
 struct PatroniView: Sendable {
     enum SynchronousRole: String, Sendable {
         case named = "sync_standby"

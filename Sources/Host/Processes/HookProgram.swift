@@ -7,7 +7,7 @@ import Synchronization
 /// One run of an operator's program: an argument vector without a shell, in a process group of its own, with its output line by line.
 ///
 /// - Safety: `wait` blocks the calling thread; `end` may be called from any other.
-/// - Source: Decision 0061.
+/// - Note: swift-subprocess starts all programs on one thread, so a script on a hung file system would delay a failover there.
 package final class HookProgram: Sendable {
     /// Between the request to end and the kill.
     private static let grace = Duration.seconds(1)

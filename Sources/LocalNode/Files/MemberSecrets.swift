@@ -6,7 +6,7 @@ import FoundationEssentials
 import Host
 
 /// The cluster secrets that a node accepts besides the configured ones. They are kept outside the Raft directory, because they are
-/// needed to reach the other members before any log entry is applied, and by commands that run without a daemon (decision 0055).
+/// needed to reach the other members before any log entry is applied, and by commands that run without a daemon.
 package struct MemberSecrets: Sendable, Codable, Hashable {
     /// From `secrets rotate`; the first one is current.
     package var rotated: [Secret] = []

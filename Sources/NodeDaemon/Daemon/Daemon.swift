@@ -99,7 +99,7 @@ package final class Daemon: Sendable {
             names: { [live] in live.configuration.certificateNames }, onEvent: { effects.log($0) })
         // Before anybody reads them.
         _ = certificates.check(leads: false)
-        // Decision 0033: the core runs where its messages come and go, and the API has loops of its own.
+        // The core runs where its messages come and go, and the API has loops of its own.
         let members = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let clients = MultiThreadedEventLoopGroup(numberOfThreads: 2)
         driver = NodeDriver(node: node, loop: members.next(), outside: effects, wallClock: wallClockMilliseconds)

@@ -2,7 +2,7 @@ import CLinux
 import ClusterModel
 import Glibc
 
-/// Loads at the daemon's start what other commands load on first use (decision 0036), so that a missing library cannot end it later.
+/// Loads at the daemon's start what other commands load on first use, so that a missing library cannot end it later.
 package enum RequiredLibraries {
     package static func load(isWitness: Bool) throws(BastionError) {
         try load(library: PGB_LIBARCHIVE, debianPackage: "libarchive13")

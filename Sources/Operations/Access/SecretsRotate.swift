@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// `secrets.rotate`: replaces everything that a removed node knows (decision 0055).
+/// `secrets.rotate`: replaces everything that a removed node knows.
 package enum SecretsRotateOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var prepare: Bool?

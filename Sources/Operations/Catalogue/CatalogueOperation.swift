@@ -103,7 +103,7 @@ package struct OperationContext: Sendable {
     }
 }
 
-/// A type of its own: tuples do not leave a task that waited (decision 0026).
+/// A type of its own: Swift miscompiles a tuple that leaves a task that waited (see `WaitingTuples`).
 private struct NodeAnswer: Sendable {
     var node: NodeName
     var answer: Result<NodeReply, BastionError>

@@ -32,7 +32,7 @@ package enum RecoveryOperations {
 
     package static let restoreUndo = restore.mode("undo", taking: [])
 
-    /// Runbooks of version 1.0 may have them (decision 0030).
+    /// Runbooks of version 1.0 may have them.
     private static let formerParameters = [
         ParameterDefinition(name: "force", kind: .flag, help: "as assume_dead"),
         ParameterDefinition(name: "voters", kind: .textList, help: "the future voters: this one, and those to be added next"),

@@ -1,7 +1,7 @@
 import ClusterModel
 import Host
 
-/// The settings that a copy of the data directory needs where pgbastion is not (decision 0065). They are in the data directory, and so in
+/// The settings that a copy of the data directory needs where pgbastion is not. They are in the data directory, and so in
 /// every base backup. On a node they have no effect: the settings file and the command line override each of them.
 struct StandaloneSettings: Sendable {
     static let fileName: String = "pgbastion.standalone.conf"

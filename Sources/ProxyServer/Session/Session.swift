@@ -56,7 +56,7 @@ final class Session {
     private var wasUnreachable: Bool = false
     private var heldSince: ContinuousClock.Instant?
     private var holdTimer: LoopTimer?
-    /// Told when the client has said who it is: it asked for encryption first, and heard "no" (decision 0025).
+    /// Told when the client has said who it is: it asked for encryption first, and heard "no".
     private var owedRefusal: ProxyRefusal?
 
     init(client: Connection, peer: Endpoint, port: PortType, host: LoopSessions) {

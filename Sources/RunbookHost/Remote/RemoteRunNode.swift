@@ -4,7 +4,7 @@ import Operations
 import Recovery
 import Runbooks
 
-/// A node's machine as the local node of a run on another machine (decision 0073). It also relays requests to that node's daemon.
+/// A node's machine as the local node of a run on another machine. It also relays requests to that node's daemon.
 struct RemoteRunNode: OperationInvoker {
     let machine: NodeMachine
     /// The node's version does not serve a `RunNodeRequest`. Its backup commands are enough for the upgrade runbooks.

@@ -1,7 +1,7 @@
 import ClusterModel
 import Operations
 
-/// The machine whose files a run means: where its backups, restores and `local.…` are (decision 0073).
+/// The machine whose files a run means: where its backups, restores and `local.…` are.
 package enum RunNode: Sendable, Hashable {
     /// The machine on which the run is executed.
     case here

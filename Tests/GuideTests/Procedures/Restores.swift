@@ -1,4 +1,4 @@
-/// The blocks that put a copy of the Raft directory back: ST11, and decision 0018.
+/// The blocks that put a copy of the Raft directory back (ST11).
 extension GuideCluster {
     /// An archive made by the guide's own script, under the name that the block uses.
     private func archive(_ name: String, on machine: Machine) throws {

@@ -2,7 +2,7 @@ import ClusterModel
 import FailoverCore
 import NodeCore
 
-/// Decision 0059: a healthy cluster hands its role to a standby cluster, under faults. If the demotion succeeds, the other cluster has
+/// A healthy cluster hands its role to a standby cluster, under faults. If the demotion succeeds, the other cluster has
 /// every acknowledged row. Otherwise this one serves again, unless the other one has been promoted.
 final class SimDemotion {
     private static let faults: [SimPlan.Fault] = [.crash, .killDaemon, .killDaemon, .killGuard, .isolateLeader, .transfer]
