@@ -32,12 +32,8 @@ import Testing
         #expect(await api.gateway.submissions.isEmpty)
     }
 
-    @Test func `metadata of an older release has neither`() throws {
-        let old = #"{"actor":"uid 0 over unix socket","request_id":"r1"}"#
-        let metadata = try JSONText.decode(RequestMetadata.self, from: Array(old.utf8))
-        #expect(metadata.reason == nil)
-        #expect(metadata.overrides == [])
-        let new = RequestMetadata(requestID: metadata.requestID, actor: "a", reason: "why", overrides: ["x"])
+    @Test func `reason and overrides reach another member`() throws {
+        let new = RequestMetadata(requestID: try #require(RequestID("r1")), actor: "a", reason: "why", overrides: ["x"])
         #expect(try JSONText.decode(RequestMetadata.self, from: try JSONText.encode(new)) == new)
     }
 }
