@@ -36,7 +36,9 @@ extension BastionNode {
             hooks.askBeforePromotion(context: context, effects: &effects)
         }
         var isWatching = false
-        for step in agent.evaluate(agentContext) where shutdown.allows(step) {
+        let decision: AgentDecision = agent.evaluate(agentContext)
+        situation = decision.situation
+        for step in decision.steps where shutdown.allows(step) {
             if step == .watchClosely { isWatching = true } else { carryOut(step) }
         }
         goOnTakingHold()

@@ -10,9 +10,9 @@ extension BastionNode {
     /// This node's report: to the leader every 500 ms and when something important changed.
     mutating func report() {
         guard state.cluster != nil, identity.kind == .data || raft.role == .leader else { return reportWitness() }
-        var own = agent.report(agentContext, version: identity.version)
+        var own = agent.report(agentContext, situation: situation, version: identity.version)
         // A witness that leads has no guard and no server to wait for.
-        if identity.kind == .witness { (own.agentState, own.job) = ("running", JobProgress()) }
+        if identity.kind == .witness { (own.agentState, own.job) = (AgentState.running.rawValue, JobProgress()) }
         own.isStopping = shutdown.isStopping
         own.isCheckOverdue = stalls.isCheckOverdue(interval: policy.settings.healthInterval, now: now) ? true : nil
         own.fileTags = policy.settings.tags
@@ -41,7 +41,7 @@ extension BastionNode {
         guard state.cluster != nil else { return }
         var own = NodeReport(node: identity.name, memberID: identity.memberID, version: identity.version)
         own.apiURL = identity.apiURL
-        own.agentState = "running"
+        own.agentState = AgentState.running.rawValue
         own.site = policy.settings.site
         own.programLevel = identity.programLevel
         own.provenPeers = provenPeers

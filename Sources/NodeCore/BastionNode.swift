@@ -13,6 +13,8 @@ package struct BastionNode: Sendable {
     package internal(set) var raft: RaftNode
     package internal(set) var state = ClusterState()
     package internal(set) var agent = NodeAgent()
+    /// Of the agent's last evaluation; only for reports.
+    var situation: Situation = .undecided
     package internal(set) var policy: FailoverPolicy
     /// Present while this node leads (LE8).
     package internal(set) var ledger: LeaseLedger?

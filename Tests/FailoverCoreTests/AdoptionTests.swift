@@ -61,7 +61,7 @@ import Testing
         let bench = AgentBench("b")
         bench.stranger(writable: true, inRecovery: false, system: 7)
         #expect(bench.evaluate() == [.order(.status)])
-        #expect(bench.agent.report(bench.context, version: "1").agentState == "failed")
+        #expect(bench.ownReport.agentState == "failed")
     }
 
     @Test func `AG12: what was started again by hand under the lease that is still held is adopted`() {
@@ -98,11 +98,11 @@ import Testing
         bench.context.guardStatus = status("a", .primary, token: nil)
         bench.context.facts = facts("a", server(inRecovery: false, timeline: 1, lsn: 700))
         bench.evaluate()
-        #expect(bench.agent.report(bench.context, version: "1").promoted == nil, "not without the lease")
+        #expect(bench.ownReport.promoted == nil, "not without the lease")
         bench.context.guardStatus = status("a", .primary, token: 1)
         bench.evaluate()
         #expect(
-            bench.agent.report(bench.context, version: "1").promoted
+            bench.ownReport.promoted
                 == PromotionReport(token: FencingToken(1), timeline: TimelineID(1), forkLSN: .zero))
         #expect(bench.jobs.isEmpty && bench.starts.isEmpty)
     }

@@ -29,12 +29,12 @@ import Testing
 
         bench.context.facts?.server?.commitsWaiting = 2
         for _ in 0..<8 { _ = bench.evaluate() }
-        let held = bench.agent.report(bench.context, version: "1")
+        let held = bench.ownReport
         #expect(held.settledGeneration != 3)
         #expect(held.job.obstacle == "2 commits wait for unreachable replicas until the running checkpoint ends")
         bench.context.facts?.server?.commitsWaiting = 0
         _ = bench.evaluate()
-        let settled = bench.agent.report(bench.context, version: "1")
+        let settled = bench.ownReport
         #expect(settled.settledGeneration == 3 && settled.job.obstacle == nil)
     }
 

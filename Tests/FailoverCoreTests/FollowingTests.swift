@@ -6,7 +6,7 @@ import Testing
 @Suite struct FollowingTests {
     private func isStop(_ step: AgentStep) -> Bool { if case .order(.stop) = step { true } else { false } }
 
-    private func obstacle(_ bench: AgentBench) -> String? { bench.agent.report(bench.context, version: "1").job.obstacle }
+    private func obstacle(_ bench: AgentBench) -> String? { bench.ownReport.job.obstacle }
 
     /// `c` runs, and gets no WAL.
     private func idleReplica(end: UInt64 = 900) -> AgentBench {

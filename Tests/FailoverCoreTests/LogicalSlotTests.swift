@@ -47,7 +47,7 @@ import Testing
         tell(bench, slots: [slot("cdc")])
         #expect(!run(bench, seconds: 30, finding: [SlotCopy("cdc", .ready)]))
         #expect((3...5).contains(looks(bench)), "\(looks(bench))")
-        #expect(bench.agent.report(bench.context, version: "1").slotCopies == [SlotCopy("cdc", .ready)])
+        #expect(bench.ownReport.slotCopies == [SlotCopy("cdc", .ready)])
         let carrying = bench.jobs.compactMap { if case .applySettings(let settings) = $0 { settings.carriesSlots } else { nil } }
         #expect(carrying.last == true)
     }
@@ -59,7 +59,7 @@ import Testing
         bench.context.facts?.server?.slots = [slot("cdc")]
         bench.context.facts?.server?.slots[0].walStatus = "lost"
         _ = bench.evaluate()
-        #expect(bench.agent.report(bench.context, version: "1").slotCopies?.map(\.state) == [.settling])
+        #expect(bench.ownReport.slotCopies?.map(\.state) == [.settling])
     }
 
     @Test func `a replica restarts for a slot that has lasted, once (AG26)`() {
@@ -217,7 +217,7 @@ import Testing
         let bench = AgentBench("b")
         tell(bench, slots: [slot("cdc")])
         _ = run(bench, seconds: 3, finding: [SlotCopy("cdc", .ready)])
-        let before = bench.agent.report(bench.context, version: "1")
+        let before = bench.ownReport
         var server = try #require(report("a", .primary, lsn: 900).facts?.server)
         server.slots = [slot("cdc")]
         let token = bench.context.state.primary?.token
@@ -227,7 +227,7 @@ import Testing
         bench.context.state.primary?.token = FencingToken(rawValue: 2)
         _ = run(bench, seconds: 2, finding: [SlotCopy("cdc", .ready)])
         #expect(looks(bench) > looked)
-        let after = bench.agent.report(bench.context, version: "1")
+        let after = bench.ownReport
         #expect(SlotForecast.awaited(of: server, on: after, under: FencingToken(rawValue: 2)) == nil)
     }
 

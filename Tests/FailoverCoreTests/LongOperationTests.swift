@@ -15,8 +15,6 @@ import Testing
         }
     }
 
-    private func ownReport(bench: AgentBench) -> NodeReport { bench.agent.report(bench.context, version: "1") }
-
     private func ordered(type: DirectiveRecord.Kind) -> AgentBench {
         let bench: AgentBench = AgentBench("b")
         bench.context.state.directives = [
@@ -55,7 +53,7 @@ import Testing
         let bench: AgentBench = AgentBench("b")
         bench.context.facts?.server = nil
         bench.context.facts?.progress = recovery
-        #expect(ownReport(bench: bench).job.obstacle == "recovery in progress, 3 MiB read and written")
+        #expect(bench.ownReport.job.obstacle == "recovery in progress, 3 MiB read and written")
     }
 
     @Test func `a restart whose stop was forced says so`() {
@@ -68,7 +66,7 @@ import Testing
         bench.context.guardStatus = status("b", .standby, pid: 101)
         bench.context.facts = running.facts
         bench.evaluate()
-        #expect(ownReport(bench: bench).directiveResults["d"]??.contains("the stop was forced") == true)
+        #expect(bench.ownReport.directiveResults["d"]??.contains("the stop was forced") == true)
     }
 
     @Test func `a reinit ends with the error that its clone keeps meeting`() {
@@ -78,9 +76,9 @@ import Testing
         bench.turn(failing: true)
         #expect(bench.agent.cloneReason == "requested by `pgbastion node reinit`")
         for _ in 0..<30 { bench.turn(failing: true) }
-        #expect(ownReport(bench: bench).directiveResults.isEmpty)
+        #expect(bench.ownReport.directiveResults.isEmpty)
         for _ in 0..<60 { bench.turn(failing: true) }
-        #expect(ownReport(bench: bench).directiveResults["d"]??.hasPrefix("test; the node keeps trying") == true)
+        #expect(bench.ownReport.directiveResults["d"]??.hasPrefix("test; the node keeps trying") == true)
     }
 
     @Test func `a reinit ends when the new data do not start, whatever the old data did`() {
@@ -89,7 +87,7 @@ import Testing
         for count in 5...7 {
             bench.context.facts?.refusal = StartRefusal(count: count, reason: "no key")
             bench.turn()
-            let result: String? = ownReport(bench: bench).directiveResults["d"] ?? nil
+            let result: String? = bench.ownReport.directiveResults["d"] ?? nil
             #expect((result?.hasPrefix("PostgreSQL does not start: no key") == true) == (count == 7))
         }
     }
@@ -107,8 +105,8 @@ import Testing
         bench.turn()
         let stop: AgentStep = .order(.stop(budgetMilliseconds: 3000))
         for _ in 0..<400 { #expect(!bench.evaluate().contains(stop)) }
-        #expect(ownReport(bench: bench).job.obstacle?.hasSuffix("waits for recovery_min_apply_delay = 8h") == true)
-        #expect(ownReport(bench: bench).unfitToLead?.hasPrefix("SE5: it is a delayed replica") == true)
+        #expect(bench.ownReport.job.obstacle?.hasSuffix("waits for recovery_min_apply_delay = 8h") == true)
+        #expect(bench.ownReport.unfitToLead?.hasPrefix("SE5: it is a delayed replica") == true)
         bench.context.facts?.server?.isReplayHeld = nil
         let stoppedAt: Int? = (1...100).first { (_: Int) -> Bool in bench.evaluate().contains(stop) }
         #expect(stoppedAt == 80)
@@ -120,6 +118,6 @@ import Testing
         bench.context.guardStatus = status("b", .armed, token: 2)
         bench.context.facts?.server?.applyDelay = "8h"
         bench.evaluate()
-        #expect(ownReport(bench: bench).failedToken == FencingToken(2))
+        #expect(bench.ownReport.failedToken == FencingToken(2))
     }
 }

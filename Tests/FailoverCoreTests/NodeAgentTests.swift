@@ -128,7 +128,7 @@ import Testing
         bench.context.facts?.unfinishedJob = marker
         for _ in 0..<5 { bench.turn() }
         #expect(bench.starts.isEmpty && bench.jobs.isEmpty)
-        #expect(bench.agent.report(bench.context, version: "1").failure?.contains("D60") == true)
+        #expect(bench.ownReport.failure?.contains("D60") == true)
     }
 
     @Test func `an interrupted job is never started, it is cloned anew (AG3, D48)`() {
@@ -342,7 +342,7 @@ import Testing
         bench.stopped(at(2, 900), wasStandby: true, guardState: .armed, token: 2)
         bench.context.facts = PostgresFacts(dataDirectory: .missing)
         #expect(bench.evaluate().contains { if case .order(.fence(FencingToken(2), _)) = $0 { true } else { false } })
-        #expect(bench.agent.report(bench.context, version: "1").failedToken == FencingToken(2))
+        #expect(bench.ownReport.failedToken == FencingToken(2))
     }
 
     @Test func `one job at a time (AG15)`() throws {

@@ -130,7 +130,7 @@ import Testing
         bench.context.guardStatus?.postmasterPID = 101
         let steps = bench.evaluate()
         #expect(!steps.contains(.order(.stop(budgetMilliseconds: 5000))))
-        let report = bench.agent.report(bench.context, version: "1")
+        let report = bench.ownReport
         #expect(report.directiveResults["r"] == .some(nil))
         #expect((report.outages?["r"] ?? 0) >= 1.5)
     }
@@ -144,10 +144,10 @@ import Testing
         for count in 1...2 {
             bench.context.facts?.refusal = StartRefusal(count: count, reason: "could not access file \"x\"")
             bench.evaluate()
-            let result = bench.agent.report(bench.context, version: "1").directiveResults["r"]
+            let result = bench.ownReport.directiveResults["r"]
             #expect(result == (count == 1 ? nil : .some("PostgreSQL does not start: could not access file \"x\"")))
         }
-        #expect(bench.agent.report(bench.context, version: "1").job.obstacle == "PostgreSQL does not start: could not access file \"x\"")
+        #expect(bench.ownReport.job.obstacle == "PostgreSQL does not start: could not access file \"x\"")
     }
 
     @Test func `a restart for an earlier primary is not carried out (D36)`() {
@@ -157,7 +157,7 @@ import Testing
         bench.context.state.directives = [directive]
         bench.order(.lower(FencingToken(9), .endHold(id: 1)))
         #expect(!bench.evaluate().contains(.order(.stop(budgetMilliseconds: 5000))))
-        #expect(bench.agent.report(bench.context, version: "1").directiveResults["r"]??.contains("D36") == true)
+        #expect(bench.ownReport.directiveResults["r"]??.contains("D36") == true)
     }
 
     // MARK: hold and lease terms

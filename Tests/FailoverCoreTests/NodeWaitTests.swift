@@ -4,8 +4,12 @@ import Testing
 
 /// A node that neither serves nor follows says what it waits for.
 struct NodeWaitTests {
-    private func report(of bench: AgentBench) -> NodeReport { bench.agent.report(bench.context, version: "1.0") }
-    private func wait(of bench: AgentBench) -> String? { report(of: bench).job.waitsFor }
+    private func wait(of bench: AgentBench) -> String? { bench.ownReport.job.waitsFor }
+
+    private func evaluatedWait(of bench: AgentBench) -> String? {
+        bench.evaluate()
+        return wait(of: bench)
+    }
 
     /// With a Raft leader that orders nothing.
     private func led(_ node: String) -> AgentBench {
@@ -49,7 +53,7 @@ struct NodeWaitTests {
                     let isInService = process.server == streaming || (isPrimary && process.server?.isInRecovery == false)
                     for isFailing in [false, true, false] {
                         let text = wait(of: bench)
-                        #expect((text == nil) == isInService && text != "", "\(report(of: bench).agentState): \(text ?? "nothing")")
+                        #expect((text == nil) == isInService && text != "", "\(bench.ownReport.agentState): \(text ?? "nothing")")
                         bench.turn(failing: isFailing)
                     }
                 }
@@ -72,7 +76,7 @@ struct NodeWaitTests {
         bench.stopped(at(2, 900), wasStandby: false)
         #expect(bench.action(in: bench.evaluate()) == .inspectStopped)
         bench.begin(.inspectStopped)
-        #expect(wait(of: bench) == "pg_waldump to find the end of its WAL" && report(of: bench).job.obstacle == nil)
+        #expect(wait(of: bench) == "pg_waldump to find the end of its WAL" && bench.ownReport.job.obstacle == nil)
         bench.finish(.inspectStopped, .failed(BastionError(.failed, "no room")))
         #expect(wait(of: bench) == "the next attempt after an error: no room")
         bench.wait(500)
@@ -81,31 +85,31 @@ struct NodeWaitTests {
         #expect(wait(of: bench) == "the first checkpoint of b after its promotion, which pg_rewind needs")
         bench.bReports(end: 1800)
         if let rewind = bench.action(in: bench.evaluate()) { bench.begin(rewind) }
-        #expect(wait(of: bench) == "pg_rewind from b to end" && report(of: bench).job.obstacle == nil)
+        #expect(wait(of: bench) == "pg_rewind from b to end" && bench.ownReport.job.obstacle == nil)
     }
 
     @Test func `a replica that does not stream names the leader, the failover, the promotion or its source`() {
         let bench = led("c")
         bench.context.facts?.server?.receiver = nil
-        #expect(wait(of: bench) == "WAL from a")
+        #expect(evaluatedWait(of: bench) == "WAL from a")
         bench.context.pledgedBallot = FencingToken(2)
-        #expect(wait(of: bench) == "the failover to which it has pledged")
+        #expect(evaluatedWait(of: bench) == "the failover to which it has pledged")
         bench.assignedToB()
-        #expect(wait(of: bench) == "the promotion of b")
+        #expect(evaluatedWait(of: bench) == "the promotion of b")
         bench.context.leaderReport = nil
-        #expect(wait(of: bench) == "contact with a Raft leader")
+        #expect(evaluatedWait(of: bench) == "contact with a Raft leader")
     }
 
     @Test func `an appointed node names its lease, the hook and the replay`() {
         let bench = led("b")
         bench.assignedToB()
         bench.context.facts?.server?.receiver = nil
-        #expect(wait(of: bench) == "its lease")
+        #expect(evaluatedWait(of: bench) == "its lease")
         bench.context.guardStatus = status("b", .armed, token: 2)
         bench.context.promotion = .awaited
-        #expect(wait(of: bench) == "hooks.before_promotion to end")
+        #expect(evaluatedWait(of: bench) == "hooks.before_promotion to end")
         bench.context.promotion = .granted
-        #expect(wait(of: bench) == "its promotion, which first replays all WAL")
+        #expect(evaluatedWait(of: bench) == "its promotion, which first replays all WAL")
     }
 
     @Test func `AG12 a stopped replica of a paused cluster names the pause`() {

@@ -36,7 +36,7 @@ import Testing
         #expect(bench.jobs.last == .ensureSlots(keep: [], drop: ["a", "b"]))
         bench.wait(120_000)
         #expect(!bench.evaluate().contains(.watchClosely))
-        let report: NodeReport = bench.agent.report(bench.context, version: "1")
+        let report: NodeReport = bench.ownReport
         #expect(report.isFollowing && !report.isStreaming && report.job.obstacle == nil)
     }
 
@@ -62,7 +62,7 @@ import Testing
     @Test func `AG25 without a restore_command it streams, and says why`() {
         let bench: AgentBench = bench("c", hasArchive: false)
         #expect(settings(bench)?.upstream?.node == name("a"))
-        #expect(bench.agent.report(bench.context, version: "1").job.obstacle?.contains("no restore_command") == true)
+        #expect(bench.ownReport.job.obstacle?.contains("no restore_command") == true)
     }
 
     @Test func `AG11 a gap in the archive is reported, and replaces no data`() {
@@ -77,7 +77,7 @@ import Testing
             bench.wait(30_000)
             #expect(!bench.evaluate().contains { if case .order(.stop) = $0 { true } else { false } })
         }
-        #expect(bench.agent.report(bench.context, version: "1").job.obstacle?.contains("repair the archive") == true)
+        #expect(bench.ownReport.job.obstacle?.contains("repair the archive") == true)
     }
 
     @Test func `SE5 it is neither candidate, synchronous replica nor upstream`() throws {

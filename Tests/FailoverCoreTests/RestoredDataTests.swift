@@ -36,7 +36,7 @@ import Testing
         _ = bench.agent.progressed(progress)
         bench.finish(.recover(first), .failed(BastionError(.io, "archive error")))
         #expect((0..<20).flatMap { _ in bench.evaluate() }.isEmpty)
-        #expect(bench.agent.report(bench.context, version: "1").job.obstacle == "archive error")
+        #expect(bench.ownReport.job.obstacle == "archive error")
         bench.wait(10_000)
         #expect(request(bench) == first)
     }

@@ -237,7 +237,7 @@ import Testing
         bench.turn()
         #expect(bench.jobs == [.inspectStopped])
         #expect(bench.action(in: bench.evaluate()) == nil)
-        #expect(bench.agent.report(bench.context, version: "1").failure?.contains("was writable") == true)
+        #expect(bench.ownReport.failure?.contains("was writable") == true)
     }
 
     @Test func `a stopped standby starts as one, also without contact to the followed cluster`() {

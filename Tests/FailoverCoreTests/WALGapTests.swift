@@ -33,7 +33,7 @@ import Testing
         bench.context.guardStatus = status("b", .primary, token: 2)
         bench.turn(failing: true)
         for _ in 0..<3 { bench.turn() }
-        #expect(bench.agent.report(bench.context, version: "1").promoted == nil)
+        #expect(bench.ownReport.promoted == nil)
         for _ in 0..<8 { bench.turn() }
         #expect(bench.jobs.filter { $0 == .leaveGap }.count == 5)
     }

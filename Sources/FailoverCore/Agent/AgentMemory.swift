@@ -22,7 +22,6 @@ struct AgentMemory: Sendable {
     private var restores = RestorePause()
     /// A failed recovery has a delay of its own, which must not hold up `node reinit`.
     private var failedRecovery: (request: RecoveryRequest, retryAt: ClockStamp)?
-    var state = "starting"
     var promotion: PromotionTracker = PromotionTracker()
     var failedToken: FencingToken?
     var failure: String?

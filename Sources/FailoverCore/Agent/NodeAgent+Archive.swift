@@ -20,12 +20,12 @@ extension NodeAgent {
     }
 
     /// Why the tag does not work on this replica; nil if it does, or is not set.
-    func archiveObstacle(_ c: AgentContext) -> String? {
-        guard c.state.isTaggedNostream(c.me), c.server?.isInRecovery == true, let primary = c.state.primary else { return nil }
+    func archiveObstacle(missingWAL: String?, _ c: AgentContext) -> String? {
+        guard c.state.isTaggedNostream(c.me), c.server?.isInRecovery == true, c.state.primary != nil else { return nil }
         guard c.restoresWAL else {
             return "it is tagged nostream, but streams because there is no restore_command; set one with `pgbastion pgconfig set`"
         }
-        guard c.isReplayingArchive, let missing = missingWAL(primary, c) else { return nil }
+        guard c.isReplayingArchive, let missing = missingWAL else { return nil }
         return "restore_command does not deliver its next WAL segment: \(missing); repair the archive, or `pgbastion node reinit \(c.me)`"
     }
 }

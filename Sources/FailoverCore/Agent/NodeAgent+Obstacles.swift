@@ -37,13 +37,13 @@ extension NodeAgent {
     }
 
     /// One line for status and `doctor`; nil when nothing is in the way, or not for long.
-    func obstacle(_ c: AgentContext) -> String? {
+    func obstacle(_ situation: Situation, _ c: AgentContext) -> String? {
         if let upgrade: String = upgradeObstacle(c) { return upgrade }
         if let error = memory.restoreError, c.facts?.dataDirectory != .present || c.facts?.pendingRecovery != nil { return error }
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
         if let progress: String = progressText(c) { return progress }
         if c.holdsLease { return delayedCommits(c) }
-        if let archive: String = archiveObstacle(c) { return archive }
+        if let archive: String = archiveObstacle(missingWAL: situation.missingWAL, c) { return archive }
         if c.state.hasDiverged(data: c.facts?.dataID) {
             return "its data has diverged from the upstream cluster; replace it with `pgbastion node reinit \(c.me)`"
         }
@@ -53,10 +53,10 @@ extension NodeAgent {
             return "it streams again once the WAL in its pg_wal is replayed, which waits for \(cause)"
         }
         let reinit = "replace its data with `pgbastion node reinit \(c.me)`"
-        if c.state.paused != nil, c.guardStatus?.postmasterPID == nil { return "it is not started while the cluster is paused" }
+        if situation == .paused { return "it is not started while the cluster is paused" }
         if let activity = memory.watch.stuckStart(c.now) { return "its server makes no progress in startup (\(activity)); \(reinit)" }
-        if let primary = c.state.primary, let missing = missingWAL(primary, c) { return "\(missing); \(reinit)" }
-        if let why = memory.failure ?? memory.watch.failure { return why }
+        if let missing = situation.missingWAL { return "\(missing); \(reinit)" }
+        if let why = situation.cause ?? memory.failure ?? memory.watch.failure { return why }
         guard c.guardStatus?.postmasterPID != nil else { return "its server is stopped; see the log of its daemon" }
         if let error = c.facts?.readiness?.replicationError { return "its server does not stream: \(error)" }
         return c.facts?.sqlError ?? "its server does not stream; see PostgreSQL's log there"

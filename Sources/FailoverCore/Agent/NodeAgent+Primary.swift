@@ -12,7 +12,6 @@ extension NodeAgent {
         guard c.guardStatus?.postmasterPID != nil else {
             // It was promoted and ended before that was recorded: it is restarted in place once it is (DE1).
             if memory.promotion.report?.token == primary.token { return [.watchClosely] }
-            memory.state = "starting"
             return startAsStandby(settings(upstream: nil, c), c)
         }
         guard let server = c.server else { return [.watchClosely] }
@@ -81,16 +80,18 @@ extension NodeAgent {
     }
 
     /// AG7: serving; keep settings, roles, slots and synchronous names as the state wants them.
-    mutating func serve(_ c: AgentContext) -> [AgentStep] {
-        guard let primary = c.state.primary else { return [] }
+    mutating func serve(_ c: AgentContext) -> AgentDecision {
+        guard let primary = c.state.primary else { return AgentDecision(.withoutPrimary) }
         if let operation = c.state.operation, operation.from == c.me, operation.fromToken == primary.token,
             operation.kind.stopsPrimary, c.leaderReport != nil, let steps = switchover(operation, c)
         {
-            return steps
+            return AgentDecision(.primary, steps)
         }
-        guard c.guardStatus?.postmasterPID != nil else { return afterStop(primary, c) }
+        return c.guardStatus?.postmasterPID != nil ? AgentDecision(.primary, keepServing(primary, c)) : afterStop(primary, c)
+    }
+
+    private mutating func keepServing(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
         guard c.holdsLease, let server = c.server, !server.isInRecovery else { return [] }
-        memory.state = "running"
         // First of all: commits wait for the names under which they are acknowledged.
         if let step = keepSynchronous(server, c) { return [step] }
         if memory.promotion.needsRoles(token: primary.token, hasProblems: server.roleProblems != nil, now: c.now) {
@@ -102,12 +103,12 @@ extension NodeAgent {
     }
 
     /// The server ended under the lease: look at its files, then wait for the leader's decision (DE1).
-    private mutating func afterStop(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
-        guard c.isStopped, memory.retryAt == nil else { return [.watchClosely] }
+    private mutating func afterStop(_ primary: PrimaryRecord, _ c: AgentContext) -> AgentDecision {
+        guard c.isStopped, memory.retryAt == nil else { return AgentDecision(.stoppedPrimary, [.watchClosely]) }
         if case .restartInPlace(primary.token) = c.order, c.holdsLease, memory.pledge.wantedBallot <= c.state.lastToken {
-            return startInPlace(primary, c)
+            return AgentDecision(.starting, startInPlace(primary, c))
         }
-        return memory.stopped == nil ? [.act(.inspectStopped), .watchClosely] : [.watchClosely]
+        return AgentDecision(.stoppedPrimary, memory.stopped == nil ? [.act(.inspectStopped), .watchClosely] : [.watchClosely])
     }
 
     private mutating func startInPlace(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {

@@ -3,50 +3,46 @@ import ClusterModel
 /// AG3, AG4, AG8, AG10, AG11: nodes that follow somebody, or nobody yet.
 extension NodeAgent {
     /// AG8: another node is the primary and serves.
-    mutating func follow(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
+    mutating func follow(_ primary: PrimaryRecord, _ c: AgentContext) -> AgentDecision {
         // SE3: also a pledge that is asked for but not durable yet.
         guard primary.token >= max(c.pledgedBallot, memory.pledge.wantedBallot), let upstream = c.state.endpoint(of: primary.node) else {
-            return []
+            return AgentDecision(.pledged)
         }
         var wanted = settings(upstream: c.usesArchiveOnly ? nil : streamSource(under: primary.node, primary.timeline, c), c)
         if c.usesArchiveOnly { (wanted.usesArchive, wanted.carriesSlots) = (true, false) }
-        if c.guardStatus?.postmasterPID != nil { return followRunning(wanted, primary, c) }
-        guard c.isStopped, memory.retryAt == nil else { return [] }
-        guard mayStart(c) else { return [] }
-        guard c.facts?.dataDirectory == .present else { return clone(upstream, reason: "the data directory is empty", c) }
-        if let why = memory.watch.copyReason {
-            memory.failure = why
-            return clone(upstream, reason: why, c)
+        if c.guardStatus?.postmasterPID != nil {
+            if c.server?.isInRecovery == false { return AgentDecision(.writable) }
+            let situation: Situation = .following(source: "\(wanted.upstream?.node ?? primary.node)", missingWAL: missingWAL(primary, c))
+            return AgentDecision(situation, followRunning(wanted, primary, missingWAL: situation.missingWAL, c))
         }
+        guard mayStart(c) else { return AgentDecision(.paused) }
+        guard c.isStopped, memory.retryAt == nil else { return AgentDecision(.starting) }
+        guard c.facts?.dataDirectory == .present else { return clone(upstream, reason: "the data directory is empty", c) }
+        if let why = memory.watch.copyReason { return clone(upstream, reason: why, cause: why, c) }
         if let job = c.facts?.unfinishedJob {
             // D48: what ended well only waits for its first start; whatever was interrupted is never started.
             // One whose source was replaced meanwhile, and that did not fit any more when it ran, begins again.
             guard job.isComplete else { return clone(upstream, reason: "D48: the last \(job) did not finish", c) }
-            guard memory.completedJobDiverged else { return startAsStandby(wanted, c) }
+            guard memory.completedJobDiverged else { return AgentDecision(.starting, startAsStandby(wanted, c)) }
             return clone(upstream, reason: "the last clone or rewind has diverged from the present primary", c)
         }
-        guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
-        if isForeign(stopped.control.systemIdentifier, c) { return [] }  // The facts may be older than the files.
+        guard let stopped = memory.stopped else { return AgentDecision(.starting, [.act(.inspectStopped)]) }
+        // The facts may be older than the files.
+        if let foreign = foreignData(stopped.control.systemIdentifier, c) { return AgentDecision(foreign) }
         if ranWithoutToken(stopped, c) {
             // Same timeline, other records: positions prove nothing, and `pg_rewind` sees no fork.
             let why: String = "AG1: it was writable on timeline \(stopped.end.timeline) without the fencing token"
-            memory.failure = why
-            return clone(upstream, reason: why, c)
+            return clone(upstream, reason: why, cause: why, c)
         }
         let newestEnd = c.report(of: primary.node)?.facts?.server?.flushLSN
         switch c.lineage?.verdict(on: stopped.end, newestEnd: newestEnd) ?? .fits {
-        case .fits:
-            memory.state = "starting"
-            return startAsStandby(wanted, c)
+        case .fits: return AgentDecision(.starting, startAsStandby(wanted, c))
         case .diverged(let why):
-            if primaryMayHaveMovedOn(stopped, primary, c) { return [.watchClosely] }
+            if primaryMayHaveMovedOn(stopped, primary, c) { return AgentDecision(.starting, [.watchClosely]) }
             if let contradiction = RevertedData.contradiction(by: c.me, stopped: stopped, in: c.state) {
-                (memory.state, memory.failure) = ("failed", contradiction)
-                return []
+                return AgentDecision(.failed(contradiction))
             }
-            memory.state = "rewinding"
-            memory.failure = why
-            return rejoin(upstream, stopped, primary, c)
+            return rejoin(upstream, stopped, primary, cause: why, c)
         }
     }
 
@@ -73,14 +69,15 @@ extension NodeAgent {
     }
 
     /// AG12: while paused nothing is started by itself; what an operation or directive asks for is.
-    func mayStart(_ c: AgentContext) -> Bool {
+    private func mayStart(_ c: AgentContext) -> Bool {
         guard c.state.paused != nil else { return true }
         return c.state.operation?.from == c.me || isSwitchoverTarget(c) || memory.directives.running != nil
     }
 
-    private mutating func followRunning(_ wanted: ManagedSettings, _ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
+    private mutating func followRunning(
+        _ wanted: ManagedSettings, _ primary: PrimaryRecord, missingWAL: String?, _ c: AgentContext
+    ) -> [AgentStep] {
         guard let server = c.server else { return [] }
-        guard server.isInRecovery else { return [] }
         memory.pledge.receiverMayRun()
         let streams = server.receiver?.status == "streaming"
         if memory.applied != wanted || (!streams && !isInForce(wanted, server, c)) {
@@ -93,7 +90,7 @@ extension NodeAgent {
         }
         if let restart = restartForBlockedTimeline(server: server, context: c) { return restart }
         if c.usesArchiveOnly { return followArchive(server: server, primary: primary, c) }
-        if !streams, c.state.paused == nil, let why = missingWAL(primary, c), memory.watch.mayCopy(c.now) {
+        if !streams, c.state.paused == nil, let why = missingWAL, memory.watch.mayCopy(c.now) {
             if c.restoresWAL, memory.watch.asksArchive(c.now) { return [.watchClosely] }
             memory.watch.needsCopy(why)
             return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]
@@ -148,26 +145,25 @@ extension NodeAgent {
     /// `pg_rewind` does nothing on equal timelines, but the recovery of an unclean target before it writes a record that the
     /// primary does not have.
     private mutating func rejoin(
-        _ upstream: PostgresEndpoint, _ stopped: StoppedServer, _ primary: PrimaryRecord, _ c: AgentContext
-    ) -> [AgentStep] {
+        _ upstream: PostgresEndpoint, _ stopped: StoppedServer, _ primary: PrimaryRecord, cause: String, _ c: AgentContext
+    ) -> AgentDecision {
         let canRewind = (stopped.control.hasChecksums || stopped.control.logHints) && !memory.rewindFailed
         guard canRewind, stopped.end.timeline != primary.timeline else {
             let detail: String =
                 canRewind
                 ? "it is on the primary's timeline" : memory.rewindFailed ? "pg_rewind failed" : "checksums and wal_log_hints are off"
-            return clone(upstream, reason: "\(memory.failure ?? "it has diverged"), and it cannot be rewound: \(detail)", c)
+            return clone(upstream, reason: "\(cause), and it cannot be rewound: \(detail)", cause: cause, c)
         }
-        guard hasCheckpoint(primary, c) else { return [.watchClosely] }
-        return memory.copies.isOver(for: upstream, c.now) ? [.act(.rewind(source: upstream))] : []
+        guard hasCheckpoint(primary, c) else { return AgentDecision(.awaitingCheckpoint(of: primary.node, cause: cause), [.watchClosely]) }
+        return AgentDecision(.copying(cause: cause), memory.copies.isOver(for: upstream, c.now) ? [.act(.rewind(source: upstream))] : [])
     }
 
-    private mutating func clone(_ primary: PostgresEndpoint, reason: String, _ c: AgentContext) -> [AgentStep] {
+    private mutating func clone(_ primary: PostgresEndpoint, reason: String, cause: String? = nil, _ c: AgentContext) -> AgentDecision {
         memory.cloneReason = reason
-        memory.state = "cloning"
-        guard !awaitsLocalCloneSource(under: primary.node, context: c) else { return [.watchClosely] }
+        let copying: Situation = .copying(cause: cause)
+        guard !awaitsLocalCloneSource(under: primary.node, context: c) else { return AgentDecision(copying, [.watchClosely]) }
         let source = cloneSource(under: primary.node, c) ?? primary
-        guard memory.copies.isOver(for: source, c.now) else { return [] }
-        return [.act(.clone(source: source, slot: c.ownSlot))]
+        return AgentDecision(copying, memory.copies.isOver(for: source, c.now) ? [.act(.clone(source: source, slot: c.ownSlot))] : [])
     }
 
     /// AG14: a start is always as standby.
@@ -196,22 +192,20 @@ extension NodeAgent {
         }
         guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
         // D43: a former primary stays stopped and answers pledges from its files.
-        guard stopped.wasStandby else {
-            memory.state = "stopped"
-            return []
-        }
+        guard stopped.wasStandby else { return [] }
         return startAsStandby(settings(upstream: nil, c), c)
     }
 
     /// A REWIND or BASEBACKUP directive for this node (E16).
-    mutating func reinitialize(_ c: AgentContext) -> [AgentStep]? {
+    mutating func reinitialize(_ c: AgentContext) -> AgentDecision? {
         let mine = c.state.directives.first {
             $0.targetNode == c.me && $0.isOpen && ($0.type == .rewind || $0.type == .basebackup)
         }
         guard let directive = mine, c.leaderReport != nil, let origin = reinitializationOrigin(directive, c) else { return nil }
         guard !memory.directives.hasResult(id: directive.id) else { return nil }
+        let copying: Situation = .copying(cause: nil)
         if memory.directives.running != directive.id {
-            guard memory.backgroundJob == nil else { return [] }
+            guard memory.backgroundJob == nil else { return AgentDecision(copying) }
             memory.directives.beginReinitialization(id: directive.id)
         }
         let keptOldData: Bool =
@@ -230,14 +224,16 @@ extension NodeAgent {
             if isFollowing { memory.directives.report(id: directive.id, error: memory.directives.failures.copyError) }
             return nil
         }
-        if c.guardStatus?.postmasterPID != nil { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
-        guard c.isStopped, memory.retryAt == nil else { return [] }
+        if c.guardStatus?.postmasterPID != nil {
+            return AgentDecision(.stopping, [.order(.stop(budgetMilliseconds: 3000)), .watchClosely])
+        }
+        guard c.isStopped, memory.retryAt == nil else { return AgentDecision(copying) }
         var byRewind = false
         if directive.type == .rewind, c.facts?.dataDirectory == .present, c.facts?.pendingRecovery == nil {
-            guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
+            guard let stopped = memory.stopped else { return AgentDecision(copying, [.act(.inspectStopped)]) }
             byRewind = origin.timeline.map { stopped.end.timeline != $0 } ?? false
             if byRewind, let primary = c.state.primary {
-                guard hasCheckpoint(primary, c) else { return [.watchClosely] }
+                if !hasCheckpoint(primary, c) { return AgentDecision(.awaitingCheckpoint(of: primary.node, cause: nil), [.watchClosely]) }
                 // Before version 14 only a primary can be the source of a rewind.
                 let version = c.report(of: origin.endpoint.node)?.facts?.server?.versionNumber ?? 0
                 byRewind = origin.endpoint.node == primary.node || version >= 140_000
@@ -245,11 +241,11 @@ extension NodeAgent {
         }
         memory.directives.noteCopyStarted(refusals: c.facts?.refusal?.count ?? 0)
         memory.cloneReason = "requested by `pgbastion node reinit`"
-        guard !byRewind else { return [.act(.rewind(source: origin.endpoint))] }
+        guard !byRewind else { return AgentDecision(copying, [.act(.rewind(source: origin.endpoint))]) }
         let keepOld = directive.params["keep_old_seconds"].flatMap { UInt64($0) }
         let isChosen = directive.params["from"] == nil && c.state.primary?.node == origin.endpoint.node
         let source = isChosen ? cloneSource(under: origin.endpoint.node, c) ?? origin.endpoint : origin.endpoint
-        return [.act(.clone(source: source, slot: origin.slot, keepOldSeconds: keepOld))]
+        return AgentDecision(copying, [.act(.clone(source: source, slot: origin.slot, keepOldSeconds: keepOld))])
     }
 
     private func reinitializationError(_ c: AgentContext) -> String? {

@@ -4,16 +4,16 @@ import ClusterModel
 /// taken over without a restart.
 extension NodeAgent {
     /// nil: the ordinary rows apply.
-    mutating func awaitAcceptance(_ c: AgentContext) -> [AgentStep]? {
+    mutating func awaitAcceptance(_ c: AgentContext) -> AgentDecision? {
         guard let barrier = c.state.barrier else { return nil }
-        if barrier.accepted == c.me, let steps = takeOverRunning(c) { return steps }
+        let situation: Situation = barrier.accepted == nil ? .awaitingAcceptance : .withoutPrimary
+        if barrier.accepted == c.me, let steps = takeOverRunning(c) { return AgentDecision(situation, steps) }
         // Accepted and not yet appointed, or accepted elsewhere and not yet serving: still nothing is started or stopped.
         guard c.state.primary == nil, c.state.operation == nil else { return nil }
-        memory.state = "stopped"
         guard c.isStopped, memory.stopped == nil, memory.job == nil, memory.retryAt == nil, c.facts?.dataDirectory == .present else {
-            return []
+            return AgentDecision(situation)
         }
-        return [.act(.inspectStopped)]  // It only reads, and says how recent the data are.
+        return AgentDecision(situation, [.act(.inspectStopped)])  // It only reads, and says how recent the data are.
     }
 
     /// The guard still counts a lease of the former cluster.

@@ -3,34 +3,42 @@ import ClusterModel
 /// The data nodes of a cluster that follows another one (`standby_cluster`): one streams from the other cluster, the others from
 /// that one. Nothing is rewound or replaced without an order: the other cluster may only be away for a while.
 extension NodeAgent {
-    mutating func followUpstream(_ standby: StandbyRecord, _ c: AgentContext) -> [AgentStep] {
-        // From the begin of a promotion on nobody receives: positions are compared.
-        let origin = c.state.operation == nil && !c.state.hasDiverged(data: c.facts?.dataID) ? origin(standby, c) : nil
+    mutating func followUpstream(_ standby: StandbyRecord, _ c: AgentContext) -> AgentDecision {
+        let hold: Situation? = reasonNotToReceive(standby, c)
+        let origin = hold == nil ? origin(standby, c) : nil
         let copy = c.state.operation == nil ? cloneOrigin(standby, c) : nil
         let isSource = standby.source == c.me
         let replica = isSource || origin == nil ? nil : standby.source.flatMap { streamSource(under: $0, nil, c) }
         var wanted = settings(upstream: replica ?? origin?.endpoint, c)
         wanted.slot = origin?.slot
-        if c.guardStatus?.postmasterPID != nil { return keepRunning(wanted, c) }
+        let sender: String = standby.source.flatMap { isSource ? nil : "\($0)" } ?? standby.upstream.address
+        if c.guardStatus?.postmasterPID != nil {
+            return AgentDecision(hold ?? .following(source: sender, missingWAL: nil), keepRunning(wanted, c))
+        }
         // As after a switchover, the former primary starts again during a pause too.
         let wasPrimary: Bool = standby.demotion?.node == c.me && c.facts?.control?.state == .shutDown
-        guard c.isStopped, memory.retryAt == nil, c.state.paused == nil || memory.directives.running != nil || wasPrimary else { return [] }
-        guard c.facts?.dataDirectory == .present else { return copy.map { cloneFrom($0, reason: "the data directory is empty") } ?? [] }
+        guard c.state.paused == nil || memory.directives.running != nil || wasPrimary else { return AgentDecision(.paused) }
+        let (starting, copying): (Situation, Situation) = (hold ?? .starting, hold ?? .awaitingCopy(source: sender))
+        guard c.isStopped, memory.retryAt == nil else { return AgentDecision(starting) }
+        if c.facts?.dataDirectory != .present { return AgentDecision(copying, cloneFrom(copy, reason: "the data directory is empty")) }
         if let job = c.facts?.unfinishedJob, !job.isComplete {
-            return copy.map { cloneFrom($0, reason: "D48: the last \(job) did not finish") } ?? []
+            return AgentDecision(copying, cloneFrom(copy, reason: "D48: the last \(job) did not finish"))
         }
-        guard let stopped = memory.stopped else { return [.act(.inspectStopped)] }
-        if isForeign(stopped.control.systemIdentifier, c) { return [] }
+        guard let stopped = memory.stopped else { return AgentDecision(starting, [.act(.inspectStopped)]) }
+        if let foreign = foreignData(stopped.control.systemIdentifier, c) { return AgentDecision(foreign) }
         let isAsDemoted: Bool = standby.demotion?.node == c.me && standby.demotion?.end == stopped.end
         guard stopped.wasStandby || stopped.hasBackupLabel == true || isAsDemoted else {
-            memory.state = "failed"
-            memory.failure =
-                "D42: its server was writable, so its data may differ from that of \(standby.upstream.address); "
-                + "replace it with `pgbastion node reinit \(c.me)`"
-            return []
+            let why: String = "D42: its server was writable, so its data may differ from that of \(standby.upstream.address)"
+            return AgentDecision(.failed("\(why); replace it with `pgbastion node reinit \(c.me)`"))
         }
-        memory.state = "starting"
-        return startAsStandby(wanted, c)
+        return AgentDecision(starting, startAsStandby(wanted, c))
+    }
+
+    private func reasonNotToReceive(_ standby: StandbyRecord, _ c: AgentContext) -> Situation? {
+        // From the begin of a promotion on nobody receives: positions are compared.
+        if c.state.operation != nil { return .withoutPrimary }
+        if c.state.hasDiverged(data: c.facts?.dataID) { return .diverged }
+        return standby.source == nil ? .withoutSource(upstream: standby.upstream.address) : nil
     }
 
     /// Where this node's data come from: the other cluster for the source, the source for the others; nil: not known yet.
@@ -47,9 +55,9 @@ extension NodeAgent {
         origin(standby, c) ?? (c.state.isDemoted ? standby.upstream.endpoint.map { ($0, nil) } : nil)
     }
 
-    private mutating func cloneFrom(_ origin: (endpoint: PostgresEndpoint, slot: String?), reason: String) -> [AgentStep] {
+    private mutating func cloneFrom(_ origin: (endpoint: PostgresEndpoint, slot: String?)?, reason: String) -> [AgentStep] {
+        guard let origin else { return [] }
         memory.cloneReason = reason
-        memory.state = "cloning"
         return [.act(.clone(source: origin.endpoint, slot: origin.slot))]
     }
 
@@ -76,11 +84,9 @@ extension NodeAgent {
 
     /// A server that runs in the data directory is taken over when it is a standby. One that is writable is none of this cluster's
     /// business: it is neither stopped nor followed.
-    mutating func adoptFollower(_ stranger: StrangerServer, _ c: AgentContext) -> [AgentStep] {
-        guard let server = c.facts?.server else { return [.watchClosely] }
-        if server.isInRecovery { return adoptStandby(stranger, c) }
-        memory.state = "failed"
-        memory.failure = "AS4: a writable server runs in the data directory, and this cluster follows another one"
-        return []
+    mutating func adoptFollower(_ stranger: StrangerServer, _ c: AgentContext) -> AgentDecision {
+        guard let server = c.facts?.server else { return AgentDecision(.stranger, [.watchClosely]) }
+        if server.isInRecovery { return AgentDecision(.stranger, adoptStandby(stranger, c)) }
+        return AgentDecision(.failed("AS4: a writable server runs in the data directory, and this cluster follows another one"))
     }
 }

@@ -3,18 +3,21 @@ import ClusterModel
 /// AS4, AG1, AG2, AG5: a server runs in the data directory that this node's guard did not start.
 extension NodeAgent {
     /// What is to be done about it; nil when there is none.
-    mutating func handleStranger(_ c: AgentContext) -> [AgentStep]? {
+    mutating func handleStranger(_ c: AgentContext) -> AgentDecision? {
         guard let status = c.guardStatus, status.postmasterPID == nil, status.state != .fencing, let stranger = status.stranger
         else { return nil }
         // D60: another system's server is none of ours, and is left as it is.
         if let expected = c.state.systemIdentifier, let found = stranger.systemIdentifier, found != expected {
-            memory.state = "failed"
-            memory.failure = "D60: the server in the data directory has system identifier \(found), the cluster has \(expected)"
-            return []
+            let why: String = "D60: the server in the data directory has system identifier \(found), the cluster has \(expected)"
+            return AgentDecision(.failed(why))
         }
-        guard c.state.cluster != nil else { return [] }
+        guard c.state.cluster != nil else { return AgentDecision(.stranger) }
         // After a demotion a writable server has this cluster's own data, and is fenced below.
         if c.state.isStandby, !c.state.isDemoted { return adoptFollower(stranger, c) }
+        return AgentDecision(.stranger, adoptOrFence(stranger, status, c))
+    }
+
+    private mutating func adoptOrFence(_ stranger: StrangerServer, _ status: GuardStatus, _ c: AgentContext) -> [AgentStep] {
         if c.state.lastToken == .never { return adoptFirst(stranger, c) }
         if c.state.mayRunUnleased(c.me) { return adoptRestored(stranger, c) }
         guard stranger.mayBeWritable || c.facts?.server?.isInRecovery == false else { return adoptStandby(stranger, c) }
@@ -39,8 +42,7 @@ extension NodeAgent {
     }
 
     private mutating func ask(_ role: AdoptionRequest.Role, _ c: AgentContext) -> [AgentStep] {
-        memory.state = "starting"
-        return memory.mayAskForStart(c.now) ? [.adopt(role), .watchClosely] : [.watchClosely]
+        memory.mayAskForStart(c.now) ? [.adopt(role), .watchClosely] : [.watchClosely]
     }
 
     /// AS4: the stopped server wrote on a timeline that belongs to another node. A base backup that was never started looks

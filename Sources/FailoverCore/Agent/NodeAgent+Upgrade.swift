@@ -24,7 +24,6 @@ extension NodeAgent {
         guard memory.job == nil, memory.pledgeJob == nil, !memory.isStarting(c) else { return [.watchClosely] }
         if duty == .runAsStandby { return runNewVersion(of: upgrade, c) }
         if c.guardStatus?.postmasterPID != nil { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
-        memory.state = "stopped"
         guard c.isStopped, memory.backgroundJob == nil else { return [.watchClosely] }
         if case .perform(let step) = duty {
             return memory.upgrade.mayBegin(step: step, of: upgrade, now: c.now) ? [.act(.upgrade(step, upgrade))] : []

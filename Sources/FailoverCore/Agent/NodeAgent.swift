@@ -10,71 +10,70 @@ package struct NodeAgent: Sendable {
     package init() {}
 
     /// The next steps; evaluated on every change and every 250 ms. The first matching row wins.
-    package mutating func evaluate(_ c: AgentContext) -> [AgentStep] {
-        guard c.guardStatus != nil, c.facts != nil, c.record?.kind == .data || c.state.cluster == nil else { return [] }
+    package mutating func evaluate(_ c: AgentContext) -> AgentDecision {
+        guard c.guardStatus != nil, c.facts != nil, c.record?.kind == .data || c.state.cluster == nil else {
+            return AgentDecision(.undecided)
+        }
         memory.observe(c)
         var steps = obeyOrders(c)
         if memory.mustLookAgain(c) { steps.append(.order(.status)) }
-        if let fence = fenceStranger(c) { return steps + [fence] }
+        if let fence = fenceStranger(c) { return AgentDecision(.writable, steps + [fence]) }
         // LE13: a suspended server answers no job. It waits for its lease, unless its token has ended.
-        if c.guardStatus?.isSuspended == true { return steps + (giveUpIfEnded(c) ?? []) }
-        if let recovery = recoverFirst(c) { return steps + recovery }
-        if let strange = handleStranger(c) { return steps + strange }
+        if c.guardStatus?.isSuspended == true { return AgentDecision(.undecided, steps + (giveUpIfEnded(c) ?? [])) }
+        if let recovery = recoverFirst(c) { return recovery.after(steps) }
+        if let strange = handleStranger(c) { return strange.after(steps) }
         steps += upgradeBackgroundSteps(c)
-        if let upgrading = upgradeSteps(c) { return steps + upgrading }
-        if let waiting = awaitAcceptance(c) { return steps + waiting }
+        if let upgrading = upgradeSteps(c) { return AgentDecision(.upgrading, steps + upgrading) }
+        if let waiting = awaitAcceptance(c) { return waiting.after(steps) }
         steps += pledgeSteps(c)
         if memory.job == .inspectStopped { steps += giveUpIfEnded(c) ?? [] }
-        if memory.job != nil || memory.pledgeJob != nil { return steps }
-        if steps.contains(where: { if case .act = $0 { true } else { false } }) { return steps }
+        if memory.job != nil || memory.pledgeJob != nil { return AgentDecision(.undecided, steps) }
+        if steps.contains(where: { if case .act = $0 { true } else { false } }) { return AgentDecision(.undecided, steps) }
         // D48: a start that was asked for may still be on its way to the guard; no job may change the files meanwhile.
-        if memory.isStarting(c) { return steps + [.watchClosely] }
-        steps += convergence(c)
-        return steps
+        if memory.isStarting(c) { return AgentDecision(.starting, steps + [.watchClosely]) }
+        return convergence(c).after(steps)
     }
 
     /// Restored data are not inspected, pledged, started or promoted before their archive recovery is complete. nil: there are none.
-    private mutating func recoverFirst(_ c: AgentContext) -> [AgentStep]? {
-        if memory.isRecovering { return giveUpIfEnded(c) ?? [] }
+    private mutating func recoverFirst(_ c: AgentContext) -> AgentDecision? {
+        if memory.isRecovering { return AgentDecision(.recovering, giveUpIfEnded(c) ?? []) }
         guard let request = RecoveryRule.request(c), memory.job == nil, memory.pledgeJob == nil, !memory.isStarting(c) else { return nil }
         // A server that an operator started is handled like any other.
         guard c.guardStatus?.stranger == nil || c.facts?.pendingRecovery == .running else { return nil }
-        if let steps = giveUpIfEnded(c) ?? reinitialize(c) { return steps }
+        if let steps = giveUpIfEnded(c) { return AgentDecision(.recovering, steps) }
+        if let decision = reinitialize(c) { return decision }
         // AG12: during maintenance the operator's restore may still be running.
-        guard c.state.paused == nil || c.state.barrier != nil else { return [] }
+        guard c.state.paused == nil || c.state.barrier != nil else { return AgentDecision(.paused) }
         if c.isAppointed, !c.isFencedForPrimary, let token = c.state.primary?.token {
-            return fail(token, "SE1: its data directory was restored from a backup")
+            return AgentDecision(.recovering, fail(token, "SE1: its data directory was restored from a backup"))
         }
-        guard c.isStopped || c.facts?.pendingRecovery == .running, memory.mayRecover(request, c.now) else { return [] }
-        return [.act(.recover(request))]
+        let isDue: Bool = (c.isStopped || c.facts?.pendingRecovery == .running) && memory.mayRecover(request, c.now)
+        return AgentDecision(.recovering, isDue ? [.act(.recover(request))] : [])
     }
 
-    /// AG2, D60: data of another cluster are neither started nor replaced.
-    mutating func isForeign(_ found: UInt64, _ c: AgentContext) -> Bool {
-        guard let expected = c.state.systemIdentifier, found != expected else { return false }
-        memory.state = "failed"
-        memory.failure = "D60: the data directory has system identifier \(found), the cluster has \(expected)"
-        return true
+    /// AG2, D60: data of another cluster are neither started nor replaced. nil: they are this cluster's.
+    func foreignData(_ found: UInt64, _ c: AgentContext) -> Situation? {
+        guard let expected = c.state.systemIdentifier, found != expected else { return nil }
+        return .failed("D60: the data directory has system identifier \(found), the cluster has \(expected)")
     }
 
     /// What may start or stop the server or change its data: the first that applies.
-    private mutating func convergence(_ c: AgentContext) -> [AgentStep] {
-        if let found = c.facts?.systemIdentifier, isForeign(found, c) {
-            return c.guardStatus?.postmasterPID != nil ? [.order(.stop(budgetMilliseconds: 3000))] : []  // AG2
+    private mutating func convergence(_ c: AgentContext) -> AgentDecision {
+        if let found = c.facts?.systemIdentifier, let foreign = foreignData(found, c) {
+            return AgentDecision(foreign, c.guardStatus?.postmasterPID != nil ? [.order(.stop(budgetMilliseconds: 3000))] : [])  // AG2
         }
-        if let steps = endStuckStart(c) { return steps }
-        if let steps = reinitialize(c) { return steps }
-        if let steps = restart(c) { return steps }
-        if let steps = giveUpIfEnded(c) { return steps }
-        if let steps = confirmDemotion(c) { return steps }
-        if needsLargerSettings(c) { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
-        if c.isAppointed { return c.state.primary?.phase == .assigned ? promote(c) : serve(c) }
+        if let steps = endStuckStart(c) { return AgentDecision(.stopping, steps) }
+        if let decision = reinitialize(c) { return decision }
+        if let steps = restart(c) { return AgentDecision(.stopping, steps) }
+        if let steps = giveUpIfEnded(c) ?? confirmDemotion(c) { return AgentDecision(.withoutPrimary, steps) }
+        if needsLargerSettings(c) { return AgentDecision(.stopping, [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]) }
+        if c.isAppointed { return c.state.primary?.phase == .assigned ? AgentDecision(.promoting, promote(c)) : serve(c) }
         if let primary = c.state.primary, primary.node != c.me {
             if primary.phase == .serving { return follow(primary, c) }
-            if primary.phase == .assigned, let steps = followAppointed(primary, c) { return steps }
+            if primary.phase == .assigned, let steps = followAppointed(primary, c) { return AgentDecision(.withoutPrimary, steps) }
         }
         if let standby = c.state.standby, standby.endedBy == nil { return followUpstream(standby, c) }
-        return withoutPrimary(c)
+        return AgentDecision(.withoutPrimary, withoutPrimary(c))
     }
 
     // MARK: Orders that need no job
@@ -118,7 +117,6 @@ package struct NodeAgent: Sendable {
         guard let primary = c.state.primary, let status = c.guardStatus,
             status.incarnation == primary.guardIncarnation, primary.released == nil
         else { return nil }
-        memory.state = "stopped"
         if status.state == .fenced, status.token == primary.token {
             let clean = memory.stopped?.isCleanShutdown == true
             let evidence = ReleaseEvidence(manner: clean ? .cleanStop : .fenced, endOfWAL: memory.stopped?.end)
@@ -158,18 +156,18 @@ package struct NodeAgent: Sendable {
         memory.pledge.request(ballot: ballot)
     }
 
-    /// What the leader is told; never in the log.
-    package func report(_ c: AgentContext, version: String) -> NodeReport {
+    /// What the leader is told; never in the log. `situation` is that of the last evaluation.
+    package func report(_ c: AgentContext, situation: Situation, version: String) -> NodeReport {
         var r = NodeReport(node: c.me, memberID: c.memberID, version: version)
         r.guardStatus = c.guardStatus
         r.facts = c.facts
         if c.guardStatus?.postmasterPID == nil { r.facts?.server = nil }
         r.stopped = c.isStopped && RecoveryRule.request(c) == nil ? memory.stopped : nil
-        r.agentState = displayState(c)
+        r.agentState = displayState(situation, c).rawValue
         r.pledgedBallot = c.pledgedBallot
         r.promoted = memory.promotion.report
         r.failedToken = memory.failedToken
-        r.failure = memory.failure
+        r.failure = situation.cause ?? memory.failure
         r.settledGeneration = memory.settlement.settledGeneration
         r.parametersVersion = parametersVersion(c)
         r.directiveResults = memory.directives.results
@@ -180,8 +178,8 @@ package struct NodeAgent: Sendable {
         r.unfitToLead = c.unfitToLead ?? memory.delayed.objection(node: c.me, state: c.state)
         // The delay of a replica that is tagged nofailover surprises nobody.
         let unfit: String? = c.record?.tags.nofailover == true ? c.unfitToLead : r.unfitToLead
-        r.job.obstacle = obstacle(c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
-        r.job.waitsFor = NodeWait.text(agent: self, context: c)
+        r.job.obstacle = obstacle(situation, c) ?? c.facts?.unarchivedWAL ?? unfit ?? memory.slots.consumers.warning(now: c.now)
+        r.job.waitsFor = NodeWait(situation: situation, memory: memory, c: c).text
         r.upstreamEnd = c.state.isStandby && !c.state.hasDiverged(data: c.facts?.dataID) ? memory.upstreamEnd : nil
         (r.upstream, r.upstreamError) = (memory.upstream.answer, memory.upstream.error)
         r.acknowledgesWhenServing = true
@@ -200,18 +198,18 @@ package struct NodeAgent: Sendable {
         return Array((progress.failedMethods ?? []).dropFirst(known))
     }
 
-    private func displayState(_ c: AgentContext) -> String {
+    private func displayState(_ situation: Situation, _ c: AgentContext) -> AgentState {
         if let job = memory.job {
-            if case .clone = job { return "cloning" }
-            if case .rewind = job { return "rewinding" }
-            if memory.isRecovering || (job == .initialize && memory.progress.kind == "restore") { return "cloning" }
+            if case .clone = job { return .cloning }
+            if case .rewind = job { return .rewinding }
+            if memory.isRecovering || (job == .initialize && memory.progress.kind == "restore") { return .cloning }
         }
-        guard let status = c.guardStatus else { return "failed" }
-        if status.state == .fencing || (status.state == .fenced && status.postmasterPID == nil) { return "fenced" }
-        guard status.postmasterPID != nil else { return memory.state == "failed" ? "failed" : "stopped" }
-        if status.isSuspended { return "suspended" }
-        guard let server = c.server else { return "starting" }
-        if !server.isInRecovery || c.isReplayingArchive { return "running" }
-        return server.receiver?.status == "streaming" ? "streaming" : "catching_up"
+        guard let status = c.guardStatus else { return .failed }
+        if status.state == .fencing || (status.state == .fenced && status.postmasterPID == nil) { return .fenced }
+        if status.postmasterPID == nil { return if case .failed = situation { .failed } else { .stopped } }
+        if status.isSuspended { return .suspended }
+        guard let server = c.server else { return .starting }
+        if !server.isInRecovery || c.isReplayingArchive { return .running }
+        return server.receiver?.status == "streaming" ? .streaming : .catchingUp
     }
 }

@@ -150,7 +150,7 @@ extension PolicyMemory {
             return
         }
         let report = c.fresh(source)
-        let isThere = report?.facts?.server?.isInRecovery == true || report?.agentState == "cloning"
+        let isThere = report?.facts?.server?.isInRecovery == true || report?.knownState == .cloning
         let isLost = !isThere || c.state.nodes[source]?.standing == .fenced || c.state.hasDiverged(data: report?.facts?.dataID)
         if !isLost {
             lostSource = nil

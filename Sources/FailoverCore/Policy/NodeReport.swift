@@ -9,7 +9,7 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var facts: PostgresFacts?
     /// The files of the server that is stopped now; nil while it runs or before it was looked at.
     package var stopped: StoppedServer?
-    /// `starting running streaming catching_up cloning rewinding stopped suspended fenced failed`
+    /// The raw value of an `AgentState`. One that a later release has added is shown and passed on as it is.
     package var agentState: String
     /// The ballot below which this node follows nobody (SE3).
     package var pledgedBallot: FencingToken
@@ -76,12 +76,14 @@ package struct NodeReport: Sendable, Codable, Hashable {
         self.memberID = memberID
         self.version = version
         programLevel = FeatureLevel.supported
-        agentState = "starting"
+        agentState = AgentState.starting.rawValue
         pledgedBallot = .never
         directiveResults = [:]
         job = JobProgress()
     }
 
+    /// nil for a state that this release does not know.
+    package var knownState: AgentState? { AgentState(rawValue: agentState) }
     /// DE1: the guard holds a lease, and the server ended, by a crash or a stop that no operation asked for.
     package var hasStoppedUnderLease: Bool {
         guard let g = guardStatus else { return false }
@@ -101,6 +103,12 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var position: WALPosition? {
         facts?.server?.end ?? stopped?.end
     }
+}
+
+/// A node's state in `status`. The raw values are sent between members.
+package enum AgentState: String, Sendable {
+    case starting, running, streaming, cloning, rewinding, stopped, suspended, fenced, failed
+    case catchingUp = "catching_up"
 }
 
 extension ServerFacts {

@@ -70,8 +70,8 @@ package struct RoutingView: Sendable {
         // PX1: a fenced or deposed primary keeps no session.
         if primary.phase == .ended { table.cut[primary.node] = "it is no longer the primary" }
         for node in state.dataNodes where node.name != primary.node {
-            let state = reports[node.name]?.report.agentState
-            if state == "cloning" || state == "rewinding" || state == "fenced" { table.cut[node.name] = state }
+            let state: AgentState? = reports[node.name]?.report.knownState
+            if state == .cloning || state == .rewinding || state == .fenced { table.cut[node.name] = state?.rawValue }
         }
         return table
     }

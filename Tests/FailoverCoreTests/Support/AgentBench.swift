@@ -6,6 +6,7 @@ import Testing
 final class AgentBench {
     var agent = NodeAgent()
     var context: AgentContext
+    private(set) var situation: Situation = .undecided
     private(set) var jobs: [PostgresAction] = []
     private(set) var starts: [AgentStep] = []
     private(set) var pledges: [Pledge] = []
@@ -88,16 +89,19 @@ final class AgentBench {
     @discardableResult
     func evaluate() -> [AgentStep] {
         wait(250)
-        let steps = agent.evaluate(context)
-        for step in steps {
+        let decision: AgentDecision = agent.evaluate(context)
+        situation = decision.situation
+        for step in decision.steps {
             switch step {
             case .startStandby, .startInPlace: starts.append(step)
             case .answerPledge(let pledge): pledges.append(pledge)
             default: break
             }
         }
-        return steps
+        return decision.steps
     }
+
+    var ownReport: NodeReport { agent.report(context, situation: situation, version: "1") }
 
     /// One evaluation; its job is done at once.
     func turn(failing: Bool = false) {
