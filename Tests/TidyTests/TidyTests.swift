@@ -40,12 +40,13 @@ import Testing
         }
     }
 
-    @Test func `files stay short`() {
-        for file in tree.swiftFiles where !Exceptions.allows("long file", in: file.path) {
-            let limit = file.isTest ? 600 : 400
-            guard file.lineCount > limit else { continue }
-            report(file, limit, "has \(file.lineCount) lines, more than \(limit)", "two files; look for the seam")
+    @Test func `types stay small`() {
+        for text in TypeSizes.violations(sizes: TypeSizes.measure(tree.swiftFiles), recorded: TypeSizes.recorded) {
+            Issue.record("\(text)")
         }
+    }
+
+    @Test func `files stay short`() {
         for file in tree.swiftFiles where file.lineCount > 600 {
             report(file, 600, "has more than 600 lines", "two files; there are no exceptions from this limit")
         }
