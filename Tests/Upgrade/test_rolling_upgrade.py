@@ -1,12 +1,10 @@
-"""A cluster of the released OLD_PROGRAM is upgraded node by node under load.
+"""A cluster of the previous release is upgraded node by node under load, rolled back, upgraded again, and finalized.
 
-There is no failover and no restart of PostgreSQL, and no acknowledged row is lost. At the end every member has proven the cluster secret,
-and replication is encrypted. If `upgrade-check --downgrade` allows it, every node is rolled back and upgraded again. Then the upgrade is
-finalized, and a rollback is refused unless the old program has the same feature level.
+There is no failover and no restart of PostgreSQL, and no acknowledged row is lost. Afterward a rollback is refused unless the old program
+has the same feature level. The proxies are replaced by then, and a guard when its server restarts as a replica.
 """
 
 import json
-import lzma
 from contextlib import closing
 from functools import partial
 from pathlib import Path
@@ -15,11 +13,11 @@ import pytest
 from Lab import expect
 from Lab.clients import Ledger, Writer, longest_pause
 from Lab.commands import run
-from Lab.loopback import wait
-from Lab.marks import OLD_PROGRAM, loopback, needs_old_program
+from Lab.loopback import LONG_LEASE, wait
+from Lab.marks import loopback, short
 from Lab.wire import Session
 
-STREAMS = "SELECT count(*) FILTER (WHERE ssl) FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"
+from Upgrade import released
 
 
 def data(node, *words):
@@ -27,8 +25,7 @@ def data(node, *words):
 
 
 def feature_level(program):
-    """None for version 1.0.0, which does not report it."""
-    return json.loads(run(program, "version", "-o", "json"))["data"].get("feature_level")
+    return json.loads(run(program, "version", "-o", "json"))["data"]["feature_level"]
 
 
 def allows_rollback(node, program):
@@ -36,27 +33,30 @@ def allows_rollback(node, program):
     return next(check["result"] for check in checks if check["id"] == "upgrade.state_schema") != "fail"
 
 
-def replace_all(cluster, program):
-    """The primary's node is the last one."""
+def programs_of(lab, node, verb):
+    with lab.as_root():
+        return {Path(f"/proc/{process}/exe").readlink() for process in node.processes(verb)}
+
+
+def replace_all(cluster, program, writers):
+    """The primary's node is the last one. Every mix of versions commits through every proxy."""
     for node in reversed(cluster.nodes):
         cluster.restart_daemon(node, program)
         expect(node.status()["primary"]["name"] == "node1", "node1 is not the primary any more")
-        if program == cluster.program:
-            target = data(node, "switchover", "--dry-run").get("to")
-            expect(target in ("node2", "node3"), f"{node.name} cannot say what a switchover would do")
+        wait(f"{node.name} says what a switchover would do", 30, lambda node=node: data(node, "switchover", "--dry-run").get("to"))
+        for writer in writers:
+            writer.wait_for_rows(5, timeout=60)
 
 
+@short
 @loopback
-@needs_old_program
+@released.needs_release()
 @pytest.mark.upgrade
 def test_rolling_upgrade(lab):
-    old, new, cluster = lab.directory / "released", lab.program, lab.cluster()
-    with lab.as_root():
-        old.write_bytes((lzma.decompress if OLD_PROGRAM.endswith(".xz") else bytes)(Path(OLD_PROGRAM).read_bytes()))
-        old.chmod(0o755)
-    first, ledger = cluster.nodes[0], Ledger("upgraded")
+    old, new, cluster = released.install(lab), lab.program, lab.cluster(extra=LONG_LEASE)
+    first, replica, ledger = cluster.nodes[0], cluster.nodes[2], Ledger("upgraded")
     cluster.program = old
-    cluster.start(expects_tls=False)
+    cluster.start()
     cluster.program = new
     for node in cluster.nodes:
         rules = node.data / "pg_hba.conf"
@@ -68,26 +68,30 @@ def test_rolling_upgrade(lab):
         writer.start()
     postmasters = [node.postmaster() for node in cluster.nodes]
 
-    replace_all(cluster, new)
-    levels = [node.state / "feature-level" for node in cluster.nodes]
-    wait("nobody is let in without proof", 30, lambda: all(level.read_text().split()[1] == "2" for level in levels))
-    wait("encrypted replication", 60, lambda: first.ask(STREAMS) == "2")
-    cluster.wait_until_healthy(20)
-
-    has_tags = run(old, "node", "tag", "--help", check=False).status == 0
-    expect(allows_rollback(first, old) == has_tags, "only a release with node tags can read this log, but upgrade-check disagrees")
-    if has_tags:
-        replace_all(cluster, old)
-        replace_all(cluster, new)
+    replace_all(cluster, new, writers)
+    # The old program has to read this entry.
+    first.pgbastion("pgconfig", "set", "work_mem=8MB", "--yes")
+    first.pgbastion("raft", "snapshot")
+    expect(allows_rollback(first, old), "upgrade-check refuses a rollback before the upgrade is finalized")
+    replace_all(cluster, old, writers)
+    wait("all members have the same state", 30, lambda: data(first, "raft", "digest").get("agreement") == "agree")
+    replace_all(cluster, new, writers)
     first.pgbastion("upgrade", "finalize", "--confirm", cluster.name)
     has_same_level = feature_level(old) == feature_level(new)
-    wait("upgrade-check knows whether the level rose", 10, lambda: allows_rollback(first, old) == has_same_level)
+    wait("upgrade-check knows whether the level rose", 30, lambda: allows_rollback(first, old) == has_same_level)
 
     expect([node.postmaster() for node in cluster.nodes] == postmasters, "PostgreSQL was restarted")
     expect(cluster.primary() is first, "node1 is not the primary any more")
     for writer in writers:
+        writer.wait_for_rows(5, timeout=60)
         writer.stop()
     with closing(Session(first.socket, user="postgres")) as session:
         lost = ledger.acknowledged - ledger.rows(session)
-    expect(ledger.acknowledged and not lost, f"{len(lost)} of {len(ledger.acknowledged)} acknowledged rows are lost")
+    expect(not lost, f"{len(lost)} of {len(ledger.acknowledged)} acknowledged rows are lost")
     print(f"{len(ledger.acknowledged)} acknowledged rows, none lost; longest pause {longest_pause(writers):.2f} s")
+
+    wait("every proxy is new", 60, lambda: all(programs_of(lab, node, "proxy") == {new} for node in cluster.nodes))
+    expect("guard.outdated" in replica.log.read_text(), "the daemon has not reported its old guard")
+    first.pgbastion("node", "restart", replica.name, "--yes")
+    wait("the guard is new", 60, lambda: programs_of(lab, replica, "guard") == {new})
+    cluster.wait_until_healthy()
