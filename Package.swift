@@ -280,7 +280,7 @@ let package = Package(
             dependencies: [
                 "Backups", "Diagnostics", "Host", "LocalNode", "LocalSandbox", "NodeDaemon", "PatroniMigration", "Recovery", "RunbookHost",
                 "FailoverCore", "ClusterModel", "BackupArchive", "Guard", "NodeCore", "Operations", "RaftCore", "RaftIO",
-                "Secrecy", "ProxyServer", "AccessRules", nio("NIOCore"), nio("NIOPosix"),
+                "Secrecy", "ProxyServer", "AccessRules", "PostgresControl", nio("NIOCore"), nio("NIOPosix"),
             ],
             swiftSettings: quick),
         .testTarget(

@@ -25,9 +25,9 @@ import Testing
         try #require(try await run("create", input.adding(["offline": .bool(true)])).data["path"]?.string)
     }
 
-    @Test(arguments: ["f5197ee", "a2fb647", "d4b8510"])
+    @Test(arguments: Files.names(in: ReleasedNode.root + "/backups"))
     func `an archive of a released version opens on a machine without configuration`(release: String) async throws {
-        let directory = "/" + #filePath.split(separator: "/").dropLast(2).joined(separator: "/") + "/ReleasedArchives/" + release
+        let directory = ReleasedNode.root + "/backups/" + release
         let archive = try await ArchiveLookup(location: directory, identity: nil, configuration: nil).open("latest")
         let state = try StateArchive.state(try ArchiveReader.member(ArchiveMember.state, of: archive.file))
         #expect(archive.isSealed && state.postgresParameters?.values == ["work_mem": "8MB"])

@@ -138,13 +138,15 @@ import Testing
         #expect(try await run.resume().status == .succeeded)
     }
 
-    @Test(arguments: ["f5197ee", "a2fb647", "d4b8510"])
-    func `a run that a released version interrupted resumes under its pause`(release: String) async throws {
-        let folder = "\(ShippedRunbooks.directory)/../Tests/RunbooksTests/Golden/journals"
+    private static let interruptedRuns: String = "\(ShippedRunbooks.directory)/../Tests/Released/interrupted-runs"
+
+    @Test(arguments: try ShippedRunbooks.files(interruptedRuns, suffix: ".jsonl"))
+    func `a run that a released version interrupted resumes under its pause`(journal: String) async throws {
+        let folder = Self.interruptedRuns
         var run = try Run([look])
         run.library["patch-nodes"] = try ShippedRunbooks.load(
             try ShippedRunbooks.bytes("\(folder)/patch-nodes.yaml"), file: "patch-nodes.yaml")
-        for line in try ShippedRunbooks.bytes("\(folder)/\(release).jsonl").split(separator: 0x0A) {
+        for line in try ShippedRunbooks.bytes("\(folder)/\(journal)").split(separator: 0x0A) {
             try run.world.write(String(decoding: line, as: UTF8.self))
         }
         #expect(try await run.resume().status == .succeeded)
