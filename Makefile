@@ -93,7 +93,7 @@ lint: ## swift format, ruff, mypy and shellcheck on new files; `make format` for
 format:
 	$(SWIFT) format --in-place --recursive --parallel Package.swift Sources Tests
 
-docs: ## regenerate the reference, manual pages and completions
+docs: ## regenerate the reference, schemas and completions
 	$(DEBUG_BUILD) --product pgbastion
 	packaging/reference.sh .build/debug/pgbastion
 

@@ -6,5 +6,5 @@ umask 022
 mkdir -p "$1"
 target=$(cd "$1" && pwd)
 cd "$(dirname "$0")/.."
-find README.md docs -path docs/man -prune -o -type f -exec cp --parents --no-preserve=mode -t "$target" {} +
+find README.md docs -type f -exec cp --parents --no-preserve=mode -t "$target" {} +
 find "$target" -name '*.md' -exec sed -i -E 's,\[([^]]*)\]\((\.\./)*(LICENSE|(Benchmarks|Sources|Tests|packaging)/[^)]*)\),\1,g' {} +

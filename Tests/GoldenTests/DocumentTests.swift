@@ -15,11 +15,6 @@ import Testing
         expect(MarkdownReference(tree: Self.tree).files, "docs/reference", ".md", besides: ["configuration.md"])
     }
 
-    @Test func `the manual pages are those of the commands`() {
-        // pgbastion.yaml(5) likewise.
-        expect(ManualPages(tree: Self.tree, configurationKeys: []).files, "docs/man", ".8", besides: ["pgbastion.yaml.5"])
-    }
-
     @Test func `the JSON Schemas are those of the results`() {
         expect(ResultSchemas.files(Self.tree), "docs/reference/schemas", ".json")
     }

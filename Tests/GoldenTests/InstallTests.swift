@@ -6,11 +6,11 @@ import Testing
 @Suite struct InstallTests {
     private static let source = #filePath.split(separator: "/").dropLast(3).reduce(into: "") { $0 += "/" + $1 }
 
-    /// The recipe as it stands, with a small program for the one that would be built.
+    /// The recipe as it stands, with a small file for the symbols.
     private func install(into folder: String) throws {
         try FileManager.default.createDirectory(atPath: folder + "/build", withIntermediateDirectories: true)
-        for file in ["pgbastion", "pgbastion.debug"] {
-            let copied = try Shell.run(["cp", "/bin/true", folder + "/build/" + file])
+        for (file, original) in [("pgbastion", try #require(Program.path)), ("pgbastion.debug", "/bin/true")] {
+            let copied = try Shell.run(["cp", original, folder + "/build/" + file])
             try #require(copied.status == 0, "\(copied.errors)")
         }
         let made = try Shell.run(
@@ -24,7 +24,8 @@ import Testing
 
     private func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
-    @Test func `make install has all that belongs to it, and a second one keeps the program (F02, F05, L06)`() throws {
+    @Test(.enabled(if: Program.path != nil, "the program writes the manual pages"))
+    func `make install has all that belongs to it, and a second one keeps the program (F02, F05, L06)`() throws {
         let folder = try Scratch.folder()
         defer { Scratch.remove(folder) }
         try install(into: folder)
@@ -37,7 +38,7 @@ import Testing
             "share/pgbastion/runbooks/switchover.yaml", "share/man/man8/pgbastion.8", "share/man/man8/pgbastion-status.8",
             "share/man/man5/pgbastion.yaml.5", "share/man/man5/pgbastion-runbook.5", "share/man/man7/pgbastion-errors.7",
             "share/bash-completion/completions/pgbastion", "share/zsh/site-functions/_pgbastion",
-            "share/fish/vendor_completions.d/pgbastion.fish",
+            "share/fish/vendor_completions.d/pgbastion.fish", "share/doc/pgbastion/docs/reference/openapi.json",
         ] { #expect(exists(root + "/" + file), "\(file)") }
         #expect(!exists(root + "/bin/pgbastion.backup"))
         // A running program keeps its file: the name gets a new one.

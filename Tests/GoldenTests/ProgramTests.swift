@@ -4,10 +4,7 @@ import Testing
 
 /// The built program: only it knows the routes, the keys of the configuration file, and the commands it really has.
 @Suite(.enabled(if: Program.path != nil, "the program is built by `swift build`")) struct ProgramTests {
-    @Test(arguments: [
-        ("man", "docs/man"), ("markdown", "docs/reference"), ("schemas", "docs/reference/schemas"), ("openapi", "docs/reference"),
-        ("configuration", "packaging"),
-    ])
+    @Test(arguments: [("markdown", "docs/reference"), ("schemas", "docs/reference/schemas"), ("configuration", "packaging")])
     func `the reference in the repository is what the program writes`(form: String, folder: String) throws {
         let scratch = try Scratch.folder()
         defer { Scratch.remove(scratch) }

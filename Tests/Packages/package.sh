@@ -26,7 +26,8 @@ for file in usr/bin/pgbastion lib/systemd/system/pgbastion.service lib/systemd/s
     usr/lib/tmpfiles.d/pgbastion.conf usr/share/man/man8/pgbastion.8.gz usr/share/man/man5/pgbastion.yaml.5.gz \
     usr/share/bash-completion/completions/pgbastion usr/share/zsh/vendor-completions/_pgbastion \
     usr/share/fish/vendor_completions.d/pgbastion.fish usr/share/pgbastion/pgbastion.yaml.example \
-    usr/share/pgbastion/runbooks/switchover.yaml etc/needrestart/conf.d/pgbastion.conf usr/share/doc/pgbastion/copyright; do
+    usr/share/pgbastion/runbooks/switchover.yaml etc/needrestart/conf.d/pgbastion.conf usr/share/doc/pgbastion/copyright \
+    usr/share/doc/pgbastion/docs/reference/openapi.json; do
     [ -e "$results/all/$file" ] || fail "there is no /$file in it"
 done
 [ "$(cat "$results/all/DEBIAN/conffiles")" = /etc/needrestart/conf.d/pgbastion.conf ] || fail "other files of its own in /etc"
