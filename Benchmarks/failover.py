@@ -14,8 +14,6 @@ import statistics
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), "Tests", "Chaos")]
 sys.dont_write_bytecode = True
 os.environ["LAB_INVARIANTS"] = "off"
 

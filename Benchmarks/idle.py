@@ -11,11 +11,9 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Tests"))
 from sandbox_cluster import Cluster, become, wait
 
 ROLES = {"daemon": b"serve", "guard": b"guard", "proxy": b"proxy"}

@@ -15,7 +15,6 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "Tests"))
 from sandbox_cluster import Cluster, become, wait
 from Lab.wire import UnixConnection
 

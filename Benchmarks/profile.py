@@ -15,7 +15,6 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "report"))
 from lanes import drive
 from pgbastion import Pgbastion
 from processes import processor_seconds

@@ -42,7 +42,8 @@ def measure_round(context, minutes, seed):
     runs = {
         name: subprocess.Popen(
             [sys.executable, test, "--lease", str(lease), *options],
-            env={**os.environ, "PGBASTION_BINARY": str(context.program), "LAB_INVARIANTS": "off"}, stdout=subprocess.PIPE, text=True)
+            env={**os.environ, "PYTHONPATH": str(test.parents[1]), "PGBASTION_BINARY": str(context.program), "LAB_INVARIANTS": "off"},
+            stdout=subprocess.PIPE, text=True)
         for name, lease in LEASES.items()}
     results = {}
     for name, process in runs.items():

@@ -1,12 +1,8 @@
 """What the products have in common: nodes with a PostgreSQL each, which are killed, frozen and given back."""
 
 import os
-import pathlib
 import signal
-import sys
 import time
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent.parent / "Tests"))
 
 from processes import Failure, below, is_server, kill, send, wait
 from Lab.wire import Session, SQLError

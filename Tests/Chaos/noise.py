@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Nothing that is only slow is taken for dead: no failover and no restart of the primary in a bad network on busy machines.
 
-noise.py [--minutes N] [--lease MILLISECONDS] [--seed S] [--loops N] [--to-the-end]     as root; PGBASTION_BINARY names the program
+noise.py [--minutes N] [--lease MILLISECONDS] [--seed S] [--loops N] [--to-the-end]     as root, with PYTHONPATH=Tests
+PGBASTION_BINARY names the program.
 
 Three machines with real servers, under load. Of all packets between them 20 % are lost and the others take up to 100 ms; two busy loops
 per processor run; every few seconds one process, whichever it is, stands still for 1 s. What is printed besides is how near it came: the
@@ -18,7 +19,6 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.dont_write_bytecode = True
 
 from chaos import Chaos, Failure, in_lab

@@ -60,14 +60,24 @@ def install_tools() -> None:
     stamp.write_text(expected)
 
 
-def changed_files(root: Path) -> set[str]:
-    """What differs from the upstream branch, or from the last commit if there is none, including untracked files."""
+def changed_files(root: Path, base: str = "") -> set[str]:
+    """What differs from `base`, or else from the upstream branch or the last commit, including untracked files."""
 
     def git(*arguments: str, check: bool = True) -> str:
         return subprocess.run(["git", *arguments], cwd=root, capture_output=True, text=True, check=check, timeout=TIMEOUT_SECONDS).stdout
 
-    base = git("merge-base", "HEAD", "@{upstream}", check=False).strip() or "HEAD"
-    return set((git("diff", "--name-only", "--relative", "-z", base) + git("ls-files", "--others", "--exclude-standard", "-z")).split("\0"))
+    fork = git("merge-base", "HEAD", base or "@{upstream}", check=bool(base)).strip() or "HEAD"
+    tracked = git("diff", "--name-only", "--no-renames", "--relative", "-z", fork)
+    return set((tracked + git("ls-files", "--others", "--exclude-standard", "-z")).split("\0"))
+
+
+def import_path_uses(root: Path) -> Iterator[str]:
+    """Yields a finding for each use of Python's import path. No file is exempt."""
+    for path in source_files(root):
+        if language_of(root / path) == "python":
+            for number, line in enumerate((root / path).read_text().splitlines(), 1):
+                if re.match(r"""[^#"']*\b(sys\.path|from sys import .*\bpath|site\.addsitedir)\b""", line):
+                    yield f"{path}:{number}: uses sys.path; instead: set PYTHONPATH where the script is started"
 
 
 def linter_runs(root: Path, only: set[str] | None) -> Iterator[tuple[list[str], list[str]]]:
@@ -93,17 +103,21 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("root", nargs="?", type=Path, default=REPOSITORY, help="source tree to lint (default: this repository)")
     parser.add_argument("--changed", action="store_true", help="only files that differ from the upstream branch, or else from HEAD")
+    parser.add_argument("--base", default="", help="with --changed: the commit to compare with instead")
     arguments = parser.parse_args()
     root = arguments.root.resolve()
     if not root.is_dir():
         parser.error(f"{root} is not a directory")
     failed = False
+    for finding in import_path_uses(root):
+        print(finding, flush=True)
+        failed = True
     try:
         # Another run may be installing them.
         with (HERE / "requirements.txt").open() as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             install_tools()
-        for command, files in linter_runs(root, only=changed_files(root) if arguments.changed else None):
+        for command, files in linter_runs(root, only=changed_files(root, arguments.base) if arguments.changed else None):
             if files:
                 status = subprocess.run([*command, "--", *files], cwd=root, timeout=TIMEOUT_SECONDS).returncode
                 print(f"lint: {Path(command[0]).name} {'FAILED' if status else 'passed'}, files checked: {len(files)}", flush=True)

@@ -33,6 +33,7 @@ class LintTests(unittest.TestCase):
             ("Tests/new.py", BAD_PYTHON, "F401"),
             ("Tests/without-extension", BAD_PYTHON, "F401"),
             ("Benchmarks/new.py", UNTYPED_PYTHON, "no-untyped-def"),
+            ("Benchmarks/idle.py", "import sys\n\nsys.path.append('Tests')\n", "PYTHONPATH"),
         ]:
             with self.subTest(name):
                 result = lint({name: text})

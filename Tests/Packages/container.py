@@ -16,7 +16,6 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from Lab import expect, wait
 from Lab.commands import run
 from Lab.namespaces import inside

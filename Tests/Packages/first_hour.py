@@ -11,7 +11,6 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from Lab import expect, wait
 from Lab.pages import blocks
 from Lab.runner import run_alone

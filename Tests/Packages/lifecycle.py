@@ -12,7 +12,6 @@ import shutil
 import sys
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from Lab import expect, wait
 from Lab.clients import Ledger, Writer
 from Lab.wire import Session

@@ -29,6 +29,7 @@ env --unset=TMPDIR chroot $machine /bin/bash -c '
     for version in $(apt-cache madison postgresql-15 | awk "{ print \$3 }"); do apt-get download postgresql-15=$version; done
     rm /root/pgbastion.deb' >$packages/log 2>&1 || { tail -n 20 $packages/log; exit 1; }
 
+export PYTHONPATH=$PWD/Tests
 Tests/Packages/lifecycle.py $packages $machine
 Tests/Packages/first_hour.py "$packages/pgbastion_$version"_*.deb $machine
 Tests/Packages/container.py "$packages/pgbastion_$version"_*.deb $roots/base

@@ -13,8 +13,8 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(HERE.parents[1]))
 
+# A link beside this file leads to Tests/Lab.
 from Lab import image, wait  # noqa: E402
 from Lab.runner import run_alone  # noqa: E402
 
