@@ -34,10 +34,11 @@ LONG_TEST_PACKAGES = pgbouncer nodejs default-jdk-headless libpostgresql-jdbc-ja
 # Debian's Python, which user postgres can read. K selects tests by name, as `pytest -k` does.
 PYTEST = $(AS_ROOT) env OLD_PROGRAM=$(abspath $(OLD_PROGRAM)) LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) \
 	/usr/bin/python3 -B -m pytest -q Tests $(if $(K),-k '$(K)') $(if $(JOBS),--jobs $(JOBS))
+LONG_TESTS = -m "not short and not source" --resume
 BUILD_TESTS = chrt --idle 0 $(MAKE) --no-print-directory tests
 
-.PHONY: help demo check test test-long simulate mutations model fuzz lint format docs build program tests deb tarball install clean \
-	setup lab-package bench bench-report bench-backup bench-cli
+.PHONY: help demo check check-times test test-source test-long test-pending simulate mutations model fuzz lint format docs build program \
+	tests deb tarball install clean setup lab-package bench bench-report bench-backup bench-cli
 
 help:
 	@sed -n 's/^\([a-z%-]*\):.*## /make \1\t/p' Makefile | expand -t 20
@@ -47,23 +48,32 @@ demo: ## a three-node cluster on this machine, with a failover
 	PGBASTION_DEMO=1 $(DEBUG_BUILD) --scratch-path .build/demo --product pgbastion
 	.build/demo/debug/pgbastion sandbox demo
 
-TESTS ?= ClusterModelTests RaftCoreTests FailoverCoreTests NodeCoreTests DataCoreTests AccessRulesTests TidyTests
-check: ## the quick loop: lint of the changed files, the pure targets' tests and 50 seeds; TESTS="GuardTests" selects others
+CHECK_BUILD = .build/check
+CHECK = env SWIFT="$(SWIFT)" python3 -B Tests/check.py --build "$(DEBUG_BUILD)" --scratch-path $(CHECK_BUILD)
+check: ## the quick loop: lint and tests of what differs from BASE (default: the upstream branch); TESTS="GuardTests" selects others
 	@$(INSTALL) $(BUILD_PACKAGES) python3-venv
-	SWIFT="$(SWIFT)" Tests/Lint/lint.py --changed
-	PGBASTION_TARGETS="$(TESTS) Simulate" $(DEBUG_BUILD) --scratch-path .build/check --build-tests
-	.build/check/debug/pgbastionPackageTests.xctest --testing-library swift-testing --verbosity -1
-	Tests/simulate.sh .build/check/debug/pgbastion-simulate 50
+	@$(CHECK) --base '$(BASE)' --filter '$(K)' $(TESTS)
 
-test: setup $(PATRONI:%=.build/patroni-%) ## what CI runs: the checks of the source, then the build and every test that is marked short
-	SWIFT="$(SWIFT)" /usr/bin/python3 -B -m pytest -q Tests -m source
-	@$(MAKE) --no-print-directory program lab-package
+check-times: ## how long `make check` takes after a one-line change in each module: MODULES="Guard Host"
+	@$(INSTALL) $(BUILD_PACKAGES) python3-venv
+	@$(CHECK) --base HEAD --times $(MODULES)
+
+# The checks of the source use the core that is idle while one module waits for another.
+test: setup $(PATRONI:%=.build/patroni-%) ## what CI runs: the checks of the source beside the build, then every test that is marked short
+	@$(MAKE) --no-print-directory --assume-old=setup --jobs 2 test-source program
+	@$(MAKE) --no-print-directory --assume-old=program lab-package
 	$(PYTEST) -m short --build "$(BUILD_TESTS)"
 
-test-long: setup program lab-package $(PATRONI:%=.build/patroni-%) ## all other tests; after an interruption it skips what has passed at this commit
+test-source: setup ## the checks that need no build
+	SWIFT="$(SWIFT)" /usr/bin/python3 -B -m pytest -q Tests -m source
+
+test-long: setup program lab-package $(PATRONI:%=.build/patroni-%) ## all other tests, except those that have passed with the same inputs
 	@$(INSTALL) $(LONG_TEST_PACKAGES)
-	$(PYTEST) -m "not short and not source" --resume --build "$(BUILD_TESTS)"
-	$(if $(OLD_PROGRAM),Tests/Recovery/runbook_table.py)
+	$(PYTEST) $(LONG_TESTS) --build "$(BUILD_TESTS)"
+	$(if $(K),,Tests/Recovery/runbook_table.py)
+
+test-pending: setup ## list what `make test-long` would run, with the last durations
+	@$(PYTEST) $(LONG_TESTS) --list
 
 test-%: setup program lab-package $(PATRONI:%=.build/patroni-%) ## the tests with a marker of Tests/pytest.ini: make test-recovery K=membership
 	@$(INSTALL) $(LONG_TEST_PACKAGES)
@@ -142,7 +152,7 @@ bench-report: ROUNDS = 3
 bench-report: setup program $(PATRONI:%=.build/patroni-%) $(filter tests,$(SECTIONS:archive=tests)) ## beside the rivals; writes docs/performance.md
 	$(if $(filter consensus growth,$(SECTIONS)),$(RELEASE_BUILD) --product pgbastion-raftstep)
 	sh Benchmarks/report/install.sh
-	$(AS_ROOT) env LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) \
+	$(AS_ROOT) env PYTHONPATH=$(CURDIR)/Tests LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) \
 		python3 Benchmarks/report $(if $(QUICK),--quick) --rounds $(ROUNDS) $(SECTIONS)
 
 bench-backup: setup program tests

@@ -317,20 +317,15 @@ let package = Package(
 )
 
 // `make check` names the targets that it runs. SwiftPM links all test targets into one program, so the others must not exist for it.
+// The packages stay, used or not: SwiftPM would delete their checkouts, and compile them again for the next selection.
 if let names = Context.environment["PGBASTION_TARGETS"] {
     var wanted = Set(names.split(separator: " ").map(String.init))
-    var usesPackages = false
     var pending = Array(wanted)
     while let name = pending.popLast() {
         for dependency in package.targets.first(where: { $0.name == name })?.dependencies ?? [] {
-            guard case .byNameItem(let next, _) = dependency else {
-                usesPackages = true
-                continue
-            }
-            if wanted.insert(next).inserted { pending.append(next) }
+            if case .byNameItem(let next, _) = dependency, wanted.insert(next).inserted { pending.append(next) }
         }
     }
     package.targets.removeAll { !wanted.contains($0.name) }
-    package.products.removeAll { $0.name != "pgbastion-simulate" }
-    if !usesPackages { package.dependencies = [] }
+    package.products.removeAll { ($0 as? Product.Executable)?.targets.allSatisfy(wanted.contains) != true }
 }

@@ -12,14 +12,14 @@ from deployment import Deployment
 from driver_runs import connection_strings, daemon_restarts, switchovers
 from end_to_end_tls import client_certificates, tls_limits
 from Lab.loopback import LONG_LEASE
-from Lab.marks import loopback, needs, needs_postgres, numbers, short
+from Lab.marks import loopback, needs, needs_postgres, numbers, short, without_backups_and_runbooks
 from pgbouncer import documented_configuration
 from Postgres import servers
 from proxy_process import proxy_process
 from random_sessions import random_sessions
 from session_state import chosen_sessions, session_state, undone_switchover
 
-pytestmark = [loopback, pytest.mark.clients, *needs_postgres(18)]
+pytestmark = [loopback, pytest.mark.clients, without_backups_and_runbooks, *needs_postgres(18)]
 ACCESS_PARTS = [connection_strings, differential, client_identity, certificates, client_certificates, tls_limits]
 MOVE_PARTS = [session_state, chosen_sessions, switchovers, daemon_restarts]
 
@@ -69,7 +69,6 @@ def test_random_sessions(lab, version, sessions):
 
 
 @needs(node_modules)
-@pytest.mark.alone
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("part", [*ACCESS_PARTS, *MOVE_PARTS, undone_switchover, proxy_process, documented_configuration])
 def test_part(lab, part):

@@ -260,7 +260,7 @@ class Cluster:
         return run(self.programs / name, *arguments, timeout=900)
 
     def start(self, expects_tls=True):
-        """expects_tls: false for a released program, because the first one has no replication TLS"""
+        """expects_tls: false where the replicas never reconnect with TLS"""
         self.nodes[0].start()
         wait("the first node serves", 120, lambda: self.is_whole(1))
         self.join_others(expects_tls)

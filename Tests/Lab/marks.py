@@ -8,10 +8,8 @@ from Postgres import servers
 
 short = pytest.mark.short
 loopback = pytest.mark.loopback
-
-# The program of a released version, which may be packed with xz.
-OLD_PROGRAM = os.environ.get("OLD_PROGRAM", "")
-needs_old_program = pytest.mark.skipif(not OLD_PROGRAM, reason="OLD_PROGRAM is not set")
+# For tests that make and restore no backup of the cluster state, and run no runbook.
+without_backups_and_runbooks = pytest.mark.unaffected_by("Sources/BackupArchive", "Sources/Runbooks", "runbooks")
 
 
 def needs(download):

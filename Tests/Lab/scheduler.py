@@ -1,6 +1,5 @@
 """Runs pytest's tests side by side, each in a process of its own; a test that uses `lab` also gets namespaces (decision 0069)."""
 
-import hashlib
 import json
 import os
 import re
@@ -15,7 +14,8 @@ import pytest
 from _pytest.runner import runtestprotocol
 
 from . import image
-from .commands import SOURCE, run
+from .commands import SOURCE
+from .inputs import Record, keys_of
 from .namespaces import inside, make_mounts_private
 
 RESULTS = SOURCE / ".build/test-results"
@@ -42,18 +42,25 @@ class Scheduler:
         """Its output and, after a failure, the logs of its nodes."""
         return RESULTS / re.sub(r"[^\w.-]+", "_", item.nodeid.replace(".py::", ".")).strip("_")
 
+    @staticmethod
+    def timeout_of(item: pytest.Item) -> int:
+        mark = item.get_closest_marker("timeout")
+        return mark.args[0] if mark else DEFAULT_TIMEOUT
+
     def run(self) -> None:
         os.umask(0o022)
         RESULTS.mkdir(parents=True, exist_ok=True)
-        self.record = RESULTS / f"passed-{_source_state()}" if self.options.resume else None
-        passed = set(self.record.read_text().splitlines()) if self.record and self.record.exists() else set()
-        waiting = [item for item in self.session.items if item.nodeid not in passed]
-        # The Swift tests take longest.
-        waiting.sort(key=lambda item: not item.get_closest_marker("swift"))
-        if passed:
-            self.terminal.write_line(f"{len(self.session.items) - len(waiting)} tests have already passed with this source tree")
+        keys = keys_of(self.session.items, SOURCE, [self.options.program, self.options.package]) if self.options.resume else {}
+        self.record = Record(RESULTS / "passed.jsonl", keys)
+        waiting = [item for item in self.session.items if item.nodeid not in self.record.passed]
+        # The longest first, so that none is left running beside idle cores. Until it is measured, its timeout stands for its duration.
+        waiting.sort(key=lambda item: (not item.get_closest_marker("swift"), -self.record.seconds.get(item.nodeid, self.timeout_of(item))))
         signal.signal(signal.SIGTERM, signal.default_int_handler)
         try:
+            if self.options.resume or self.options.list:
+                self.announce(waiting)
+            if self.options.list:
+                return
             if self.options.build:
                 self.build = subprocess.Popen(self.options.build, shell=True, cwd=SOURCE, stdin=subprocess.DEVNULL, **CALLER)
             self.prepare(waiting)
@@ -69,6 +76,17 @@ class Scheduler:
                 os.waitpid(process, 0)
             for path in [RESULTS, *RESULTS.glob("Suites_*")] if CALLER else []:
                 shutil.chown(path, **CALLER)
+
+    def announce(self, waiting: list[pytest.Item]) -> None:
+        seconds = self.record.seconds
+        for item in waiting if self.options.list else []:
+            self.terminal.write_line(f"{seconds.get(item.nodeid, '?'):>6} s  {item.nodeid}{'  (alone)' if self.is_alone(item) else ''}")
+        measured = [item for item in waiting if item.nodeid in seconds]
+        minutes = sum(seconds[item.nodeid] / (1 if self.is_alone(item) else self.options.jobs) for item in measured) / 60
+        self.terminal.write_line(
+            f"{len(self.record.passed)} tests have passed with the same inputs, and {len(waiting)} remain; "
+            f"the {len(measured)} with a recorded duration add up to {minutes:.0f} minutes with {self.options.jobs} jobs"
+        )
 
     def prepare(self, items: list[pytest.Item]) -> None:
         for download in dict.fromkeys(mark.args[0] for item in items for mark in item.iter_markers("needs")):
@@ -112,8 +130,7 @@ class Scheduler:
             os._exit(0)
 
     def execute(self, item: pytest.Item) -> int:
-        mark = item.get_closest_marker("timeout")
-        timeout = mark.args[0] if mark else DEFAULT_TIMEOUT
+        timeout = self.timeout_of(item)
         signal.signal(signal.SIGALRM, lambda *_: pytest.fail(f"the test did not end within {timeout} s"))
         signal.alarm(timeout)
         reports = runtestprotocol(item, log=False)
@@ -133,9 +150,8 @@ class Scheduler:
             outcomes = {report.outcome for report in reports}
             outcome = next(name for name in ("failed", "skipped", "passed") if name in outcomes)
             self.terminal.write_line(f"\r{outcome:7} {time.monotonic() - began:5.0f} s  {item.nodeid}")
-            if self.record and outcome == "passed":
-                with self.record.open("a") as file:
-                    print(item.nodeid, file=file)
+            if self.options.resume and outcome == "passed":
+                self.record.add(item.nodeid, time.monotonic() - began)
 
     def reports_of(self, item: pytest.Item) -> list[pytest.TestReport]:
         results = self.results_of(item)
@@ -153,11 +169,3 @@ class Scheduler:
                 lines = file.read_text(errors="replace").splitlines()[-SHOWN_LINES:]
                 report.sections.append((f"end of {file}", "\n".join(line[:700] for line in lines)))
         return reports
-
-
-def _source_state() -> str:
-    """The commit, with a digest of the uncommitted changes and of the variables that choose what a test does."""
-    git = ("git", "-c", f"safe.directory={SOURCE}", "-C", SOURCE)
-    variables = [os.environ.get(name, "") for name in ("OLD_PROGRAM", "SEED", "SEEDS", "TIMES", "MINUTES", "PATRONI", "LAB_LEASE")]
-    changes = run(*git, "diff", "HEAD") + run(*git, "status", "--porcelain") + "\n".join(variables)
-    return f"{run(*git, 'rev-parse', '--short', 'HEAD').strip()}-{hashlib.sha256(changes.encode()).hexdigest()[:8]}"

@@ -1,7 +1,9 @@
 """A cluster that keeps off-site what docs/disaster-recovery.md asks for: data in pgBackRest, state backups in /store/state."""
 
 from Lab import wait
+from Lab.commands import run
 from Lab.workstation import Workstation
+from Postgres import servers
 
 PAGE = "docs/disaster-recovery.md"
 DATA = "/var/lib/postgresql/15/main"
@@ -65,3 +67,13 @@ def destroy(lab):
     others = [machine for machine in lab.machines if not isinstance(machine, Workstation)]
     for machine in sorted(others, key=lambda machine: machine is primary):
         machine.destroy()
+
+
+def install(node, version):
+    """Puts conda-forge's programs where Debian's package has them. They look for time zones at the place of their first installation."""
+    source, target = servers.programs(version).resolve().parent, f"/usr/lib/postgresql/{version}"
+    if not node.path(target).exists():
+        run("cp", "--archive", source, node.path(target))
+        # Made at each boot, because that place may be below /tmp.
+        rule = f"/etc/tmpfiles.d/postgresql-{version}.conf"
+        node.run(f"cat >{rule} && systemd-tmpfiles --create {rule}", stdin=f'L "{source}" - - - - {target}\n', log=False)

@@ -12,9 +12,8 @@ from Lab.clients import superuser_session
 from Lab.commands import run
 from Lab.replication import parse_lsn
 from Lab.wire import SQLError
-from offsite_cluster import PGBACKREST, base_backup
+from offsite_cluster import PGBACKREST, base_backup, install
 from Postgres import pgbackrest
-from test_major_upgrade import install
 
 REPOSITORY, COPY = "/store/data", "/store/copy"
 LOG = "/var/lib/postgresql/recovery.log"

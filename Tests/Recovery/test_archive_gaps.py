@@ -1,13 +1,16 @@
-"""Archives whose history files have gaps. The tests of release d4b8510 need its program in OLD_PROGRAM."""
+"""Archives whose history files have gaps."""
+
+from functools import partial
 
 import pytest
 from archive_site import Site
 from archive_steps import accept
 from Lab import expect, wait
-from Lab.marks import needs_old_program, short
+from Lab.marks import short
 from offsite_cluster import RESTORE
 from stock_restore import Software
 from test_upgrades import NEW, install_old_program
+from Upgrade.released import needs_release
 
 pytestmark = pytest.mark.recovery
 DOCTOR = "pgbastion doctor postgres"
@@ -51,18 +54,19 @@ def test_doctor_finds_gaps_and_repair_fills_them(lab):
 
 def old_site_with_gaps(lab) -> Site:
     """Without restore_command, d4b8510 leaves out most numbers that a restore skips."""
-    install_old_program(lab.nodes(1)[0])
+    install = partial(install_old_program, commit="d4b8510")
+    install(lab.nodes(1)[0])
     site = Site(lab, Software(15), size=1)
     site.stock.has_old_backup = True
     site.commit()
-    restore_on_new_machine(site, prepare=install_old_program)
-    restore_on_new_machine(site, prepare=install_old_program)
+    restore_on_new_machine(site, prepare=install)
+    restore_on_new_machine(site, prepare=install)
     expect(missing_timelines(site), "the old program left no gap")
     expect(site.stock.restore(site.stock.files()) < lab.ledger.acknowledged, "the gaps hide no commit")
     return site
 
 
-@needs_old_program
+@needs_release("d4b8510")
 def test_archive_of_d4b8510_is_restored_whole(lab):
     site = old_site_with_gaps(lab)
     restore_on_new_machine(site)
@@ -71,7 +75,7 @@ def test_archive_of_d4b8510_is_restored_whole(lab):
     expect(site.stock.check("after the new version's restore") == lab.ledger.acknowledged, "a plain restore has other rows")
 
 
-@needs_old_program
+@needs_release("d4b8510")
 def test_upgrade_repairs_archive_of_d4b8510(lab):
     site = old_site_with_gaps(lab)
     site.nodes[0].run(f"install {NEW} /usr/bin/pgbastion && systemctl restart pgbastion")

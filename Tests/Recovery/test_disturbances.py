@@ -1,6 +1,6 @@
 """With default settings and under write load, a disturbance that ends by itself costs no restart, no session and no row.
 
-TIMES is the number of repetitions (default: 20). With OLD_PROGRAM, a cluster is also upgraded under these disturbances.
+TIMES is the number of repetitions (default: 20).
 """
 
 import os
@@ -15,13 +15,14 @@ import pytest
 from disturbances import DISTURBANCES
 from Lab import Failure, expect, wait
 from Lab.clients import superuser_session
-from Lab.marks import needs_old_program, short
+from Lab.marks import short, without_backups_and_runbooks
 from Lab.volumes import MachineWithVolume
 from Lab.wire import Session, SQLError
 from test_clients import VIRTUAL_IP
 from test_upgrades import NEW, expect_program, install_old_program
+from Upgrade.released import needs_release
 
-pytestmark = [pytest.mark.disturbances, pytest.mark.alone]
+pytestmark = [pytest.mark.disturbances, without_backups_and_runbooks]
 ROUNDS = int(os.environ.get("TIMES") or 20)
 # Seconds from the end of a disturbance to a commit in a new local session. `make test` shares its CPUs with a compiler and other labs.
 RESUME_LIMIT, SHARED_RESUME_LIMIT = 2, 10
@@ -158,11 +159,13 @@ def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False)
         expect(max(found) <= allowed, f"{name}: writes resumed after more than {allowed} s: {[round(delay, 2) for delay in found]}")
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("name", DISTURBANCES)
 def test_repeated(name, lab):
     ride_out(lab, cluster_with_clients(lab), name, ROUNDS)
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("follows", ["leader", "primary"])
 def test_virtual_ip_keeps_its_sessions(follows, lab):
     nodes = cluster_with_clients(lab, {"vip.address": f"{VIRTUAL_IP}/24", "vip.interface": "eth0", "vip.follows": follows})
@@ -235,7 +238,8 @@ def test_one_round_of_each_resource(lab):
     cut_off_primary(lab, nodes)
 
 
-@needs_old_program
+@needs_release()
+@pytest.mark.timeout(3600)
 def test_rolling_upgrade(lab):
     """An old daemon or guard may restart or replace the primary. That must lose no acknowledged row, and never leave two writers."""
     for machine in machines_with_volumes(lab):

@@ -5,11 +5,9 @@ import re
 import pytest
 from Lab import expect, pages, wait
 from Lab.clients import Client
-from Lab.commands import run
 from Lab.marks import needs_postgres
 from Lab.wire import Session
-from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, base_backup
-from Postgres import servers
+from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, base_backup, install
 from runbook_runs import report, run_unattended
 
 pytestmark = [pytest.mark.major_upgrade, *needs_postgres(14, 18)]
@@ -84,16 +82,6 @@ class Site:
 
 def version_of(node):
     return int(node.sql("SHOW server_version_num")) // 10000
-
-
-def install(node, version):
-    """Puts conda-forge's programs where Debian's package has them. They look for time zones at the place of their first installation."""
-    source, target = servers.programs(version).resolve().parent, f"/usr/lib/postgresql/{version}"
-    if not node.path(target).exists():
-        run("cp", "--archive", source, node.path(target))
-        # Made at each boot, because that place may be below /tmp.
-        rule = f"/etc/tmpfiles.d/postgresql-{version}.conf"
-        node.run(f"cat >{rule} && systemd-tmpfiles --create {rule}", stdin=f'L "{source}" - - - - {target}\n', log=False)
 
 
 def prepared_site(lab):

@@ -5,12 +5,12 @@ import json
 
 import pytest
 from Lab import expect, wait
-from Lab.marks import needs_old_program
 from offsite_cluster import archiving_cluster
 from runbook_runs import consent, kill_in_step, last_run, run_unattended
 from test_procedures import lose_majority, lose_state
 from test_runbooks import blue_and_green
 from test_upgrades import NEW, copy_programs, old_cluster
+from Upgrade.released import needs_release
 
 pytestmark = [pytest.mark.recovery, pytest.mark.runbooks]
 INVERSES = {"node.drain": "node.undrain", "node.fence": "node.unfence", "node.tag": "node.tag", "pause": "resume"}
@@ -223,7 +223,7 @@ def test_pitr(lab, desk):
         desk.run("pgbastion pause && pgbastion resume")
 
 
-@needs_old_program
+@needs_release()
 def test_upgrades(lab, desk):
     """Up to the first installation, which a rollback does not take back, and so lists as remaining."""
     nodes, version = old_cluster(lab)

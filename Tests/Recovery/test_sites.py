@@ -5,20 +5,18 @@ TIMES is the number of lost sites (default: 20), and MINUTES the time on a bad l
 
 import functools
 import json
-import lzma
 import os
 import re
 import statistics
 import time
 from contextlib import ExitStack, closing
-from pathlib import Path
 
 import pytest
 from Lab import Failure, expect, wait
-from Lab.clients import Ledger, Writer, longest_pause
+from Lab.clients import longest_pause
 from Lab.links import Network
 from Lab.loopback import wait as wait_on_loopback
-from Lab.marks import OLD_PROGRAM, loopback, needs_old_program, short
+from Lab.marks import loopback, short, without_backups_and_runbooks
 from Lab.wire import Session, SQLError
 from runbook_runs import run_unattended
 from site_cluster import REPLICA_PORT, SiteCluster
@@ -81,6 +79,7 @@ def expect_acknowledged_rows(lab):
 # Faults
 
 
+@without_backups_and_runbooks
 @pytest.mark.alone
 @pytest.mark.timeout(300 + 240 * ROUNDS)
 def test_primary_site_is_lost(lab, sites):
@@ -106,6 +105,7 @@ def test_primary_site_is_lost(lab, sites):
     expect(max(outages) <= OUTAGE_LIMIT_SECONDS, f"writes were back only after {max(outages):.2f} s")
 
 
+@without_backups_and_runbooks
 @pytest.mark.alone
 @pytest.mark.parametrize("direction", ["both", "outward", "inward"])
 def test_links_are_cut(lab, sites, direction):
@@ -143,7 +143,7 @@ def test_links_are_cut(lab, sites, direction):
     cluster.wait_until_survivable()
 
 
-@pytest.mark.alone
+@without_backups_and_runbooks
 @pytest.mark.timeout(600 + 60 * MINUTES)
 def test_bad_links_cause_no_failover(lab, sites):
     cluster = sites()
@@ -441,9 +441,9 @@ def test_recover_lost_site(lab, desk, sites, run):
 
 
 def place(node, site):
-    """Sets the site in the node's file, or with None removes it."""
+    """Sets the site in the node's file."""
     text = re.sub(r"(?m)^node: {site: \w+, ", "node: {", node.configuration.read_text())
-    node.configuration.write_text(text.replace("node: {", f"node: {{site: {site}, ") if site else text)
+    node.configuration.write_text(text.replace("node: {", f"node: {{site: {site}, "))
 
 
 def wait_until_awaited(cluster, *nodes):
@@ -500,51 +500,3 @@ def test_three_zones_follow_the_ranking(lab):
     node3.lose_power()
     wait_on_loopback("a failover", 60, lambda: cluster.primary() is not node3)
     expect(cluster.primary() is node2, "the failover has ignored the ranking")
-
-
-@loopback
-@needs_old_program
-@pytest.mark.upgrade
-def test_sites_take_effect_when_the_upgrade_is_finalized(lab):
-    old, new, cluster = lab.directory / "released", lab.program, lab.cluster()
-    with lab.as_root():
-        old.write_bytes((lzma.decompress if OLD_PROGRAM.endswith(".xz") else bytes)(Path(OLD_PROGRAM).read_bytes()))
-        old.chmod(0o755)
-    node1, node2, node3 = cluster.nodes
-    sites, policy = {node1: "east", node2: "east", node3: "west"}, "synchronous: {site: remote}\n"
-    cluster.program = old
-    cluster.start(expects_tls=False)
-    cluster.program = new
-    ledger, postmasters = Ledger(), [node.postmaster() for node in cluster.nodes]
-    writer = Writer(ledger, functools.partial(Session, node1.socket, user="postgres"))
-    writer.start()
-
-    def install(node, program):
-        """The old program refuses a file with keys that it does not know."""
-        place(node, sites[node] if program == new else None)
-        node.configuration.write_text(node.configuration.read_text().replace(policy, "") + (policy if program == new else ""))
-        cluster.restart_daemon(node, program)
-        writer.wait_for_rows(5, timeout=30)
-        wait_until_awaited(cluster, node2, node3)
-
-    def shown():
-        return {node["name"]: node.get("site") for node in node2.status().get("nodes", [])}
-
-    for node in (node3, node2, node1):
-        install(node, new)
-    wait_on_loopback("the sites are shown", 20, lambda: shown() == {node.name: site for node, site in sites.items()})
-    # The new program has now been the Raft leader with sites in its file, and the old one must read what it has written.
-    for node in (node3, node1):
-        install(node, old)
-    for node in (node3, node1):
-        install(node, new)
-    node1.pgbastion("upgrade", "finalize", "--confirm", cluster.name)
-    wait_until_awaited(cluster, node3)
-    writer.wait_for_rows(5, timeout=30)
-    writer.stop()
-
-    expect([node.postmaster() for node in cluster.nodes] == postmasters, "PostgreSQL was restarted")
-    expect(cluster.primary() is node1, "node1 is not the primary any more")
-    with closing(Session(node1.socket, user="postgres")) as session:
-        expect(ledger.acknowledged <= ledger.rows(session), "acknowledged rows are lost")
-    print(f"{len(ledger.acknowledged)} acknowledged rows, none lost; longest pause {longest_pause([writer]):.2f} s")

@@ -1,29 +1,26 @@
-"""The upgrade runbooks under write load. They need the program of release d4b8510 in OLD_PROGRAM, which may be packed with xz."""
+"""The upgrade runbooks under write load, from the previous release."""
 
-import lzma
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 from Lab import expect, wait
-from Lab.marks import OLD_PROGRAM, needs_old_program
 from Lab.workstation import PACKAGE
 from runbook_runs import run_unattended
+from Upgrade import released
 
-pytestmark = [pytest.mark.upgrade, pytest.mark.runbooks, needs_old_program]
+pytestmark = [pytest.mark.upgrade, pytest.mark.runbooks, released.needs_release()]
 NEW, OLD = "/opt/new", "/opt/old"
-OLD_VERSION = "1.1.0"
+OLD_VERSION = "1.2.0"
 
 
-def install_old_program(node):
+def install_old_program(node, commit=released.PREVIOUS):
     """The machine keeps both programs beside the installed one."""
-    copy_programs(node)
+    copy_programs(node, commit)
     node.run(f"cp {OLD} /usr/bin/pgbastion")
 
 
-def copy_programs(machine):
-    packed = Path(OLD_PROGRAM).read_bytes()
-    machine.path(OLD).write_bytes(lzma.decompress(packed) if OLD_PROGRAM.endswith(".xz") else packed)
+def copy_programs(machine, commit=released.PREVIOUS):
+    machine.path(OLD).write_bytes(released.program(commit))
     machine.run(f"chmod 755 {OLD} && cp $(command -v pgbastion) {NEW}", user="root")
 
 
@@ -32,7 +29,6 @@ def old_cluster(lab):
     for node in lab.nodes(3):
         install_old_program(node)
     nodes = lab.cluster(3)
-    wait("the old cluster is at its highest feature level", 60, lambda: "members.upgraded" in nodes[0].run("pgbastion events"), interval=1)
     lab.start_writes()
     return nodes, nodes[0].run(f"{NEW} version -o json | jq -r .data.version").strip()
 
@@ -57,7 +53,6 @@ def test_upgrade_and_roll_back(lab, desk):
     run_unattended(operator, f"pre-upgrade -p to={version} -p binary={PACKAGE}")
     run_unattended(operator, f"{upgrade} -p sha256={checksum}")
     expect_program(nodes, NEW)
-    expect("upgrade finalize" in operator.run("pgbastion doctor upgrade", check=False), "doctor does not ask to finalize")
     for node, kills in zip(reversed(nodes), (False, True, True), strict=True):
         run_unattended(operator, f"rollback-node -p node={node.name} -p to={OLD_VERSION} -p binary={OLD}", kills=kills)
         lab.wait_healthy(nodes)
@@ -68,10 +63,9 @@ def test_upgrade_and_roll_back(lab, desk):
     operator.type("pgbastion upgrade finalize")
     for kills in (False, True):
         run_unattended(operator, f"post-upgrade-verify -p to={version}", kills=kills)
-    rollback = f"rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD}"
-    refused = operator.run(f"pgbastion runbook run {rollback} --ssh --yes", check=False)
-    expect(refused.status != 0, "a rollback was accepted after the upgrade was finalized")
-    expect_program(nodes, NEW)
+    # Both releases have the same feature level, so finalizing does not close the way back.
+    run_unattended(operator, f"rollback-node -p node=node3 -p to={OLD_VERSION} -p binary={OLD}")
+    expect_program(nodes[2:], OLD)
     expect(servers(nodes) == before, "a server was restarted or changed its role")
 
 

@@ -5,6 +5,7 @@ import signal
 import subprocess
 
 import pytest
+from check import ADAPTERS
 from Lab import SOURCE, expect
 from Lab.marks import short
 
@@ -12,11 +13,12 @@ BUILD = SOURCE / ".build/install"
 SWIFT_TESTS = [BUILD / "release/pgbastionPackageTests.xctest", "--testing-library", "swift-testing"]
 # Network interfaces and namespaces are made by root only.
 ROOT_TESTS = r"^(VirtualIP|Guide)Tests\."
-# Tests with sockets, processes and servers measure time, so a process runs one at a time.
-ADAPTERS = r"^(Host|Secrecy|ProxyServer|BackupArchive|Bastion|RaftIO|HTTPAPI|Operations|PostgresControl|Guard|Telemetry)Tests\."
 SCENARIOS = r"^ScenarioTests\."
 FIRST_SCENARIOS, SECOND_SCENARIOS = (rf"{SCENARIOS}ScenarioTests/{suites}" for suites in ("[A-I]", "([M-Q]|Re)"))
 OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+# The targets that SimulationKit depends on; test_inputs.py compares them with the imports.
+SIMULATED = ["ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "DataCore", "Digests", "COpenSSL"]
+NOT_SIMULATED = [f"Sources/{path.name}" for path in sorted(SOURCE.glob("Sources/*")) if path.name not in SIMULATED]
 
 
 def execute(*command, **variables):
@@ -69,6 +71,7 @@ def test_contents_of_the_package():
 
 
 @pytest.mark.conformance
+@pytest.mark.inputs("Tests/Conformance", "Sources")
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("examples", [pytest.param(1, marks=short), 20])
 def test_conformance_of_the_api(program, examples):
@@ -76,12 +79,14 @@ def test_conformance_of_the_api(program, examples):
 
 
 @pytest.mark.deb
+@pytest.mark.inputs("Tests/Packages", "Sources", "completions", "docs/container.md", "docs/first-hour.md")
 @pytest.mark.timeout(3600)
 def test_packages_on_a_new_debian(program):
     execute("Tests/Packages/run.sh", BUILD, subprocess.check_output([program, "--version"], text=True).split()[1])
 
 
 @pytest.mark.runbooks
+@pytest.mark.inputs("Sources")
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("words", ["lint --strict", "test runbooks/tests --coverage --strict", "test runbooks/tests --on sandbox"])
 def test_shipped_runbooks(program, words):
@@ -89,8 +94,9 @@ def test_shipped_runbooks(program, words):
 
 
 @pytest.mark.simulation
-@pytest.mark.alone
-@pytest.mark.timeout(4 * 3600)
+@pytest.mark.inputs("Tests/Support/SimulationKit", "Tests/Support/Simulate", "Tests/Mutations", "Tests/simulate.sh")
+@pytest.mark.unaffected_by(*NOT_SIMULATED, "packaging", "runbooks")
+@pytest.mark.timeout(8 * 3600)
 @pytest.mark.parametrize("arguments", ["simulate", "simulate SITES=1 SEEDS=10000", "mutations"])
 def test_simulator(arguments):
-    execute("make", *arguments.split())
+    execute("nice", "make", *arguments.split())
