@@ -44,7 +44,7 @@ enum LayerTable {
         "BackupArchive": Layer(level: 3, modules: ["ClusterModel", "Digests", "CLibArchive", "CLinux"]),
         "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "CLibYAML"]),
         // Decision 0031: files that are built into the program.
-        "Telemetry": Layer(level: 3, modules: ["ClusterModel", "CEmbedded", "Logging", "Metrics", "CoreMetrics"]),
+        "Telemetry": Layer(level: 3, modules: ["ClusterModel", "CEmbedded", "Logging"]),
         // Decision 0004: the vocabulary of the library it adapts.
         "HTTPAPI": Layer(
             level: 4,
@@ -80,7 +80,7 @@ enum LayerTable {
         if target != "RaftCore" { modules.insert("FoundationEssentials") }
         if (5...7).contains(layer.level) {
             modules.formUnion(layers.filter { $0.value.level <= 4 && $0.key != "CommandLineInterface" }.keys)
-            modules.formUnion(nio.union(["CLinux", "ServiceLifecycle", "Logging", "Metrics"]))
+            modules.formUnion(nio.union(["CLinux", "ServiceLifecycle", "Logging"]))
         }
         return layer.level >= 3 ? modules.union(systemModules).union(["Host"]) : modules
     }
