@@ -20,7 +20,7 @@ def measure(context):
     if not context.tests.exists():
         raise Failure(f"{context.tests} is missing: `make build` builds it")
     points, rate = {"pgbastion": [], "cp and tar": []}, None
-    for mebibytes in (4, 16) if context.is_quick else (64, 256, 1024):
+    for mebibytes in (4, 16) if context.is_quick else (4, 16, 64):
         context.say(f"{mebibytes} MiB")
         answer = run(
             context.tests, "--testing-library", "swift-testing", "--no-parallel", "--filter", r"^BackupArchiveTests\.BackupBenchmark", within=600,

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// The closed set of paths in an archive, and their order.
 package enum ArchiveMember {
     package static let folder = "pgbastion-backup/"
@@ -12,7 +14,8 @@ package enum ArchiveMember {
 
     static let maximumRunbooks = 200
     static let maximumMembers = 300
-    static let maximumStateBytes: Int64 = 4 << 30
+    /// Limit: the largest state that a node reads from a Raft snapshot.
+    static let maximumStateBytes: Int64 = 256 << 20
     static let maximumBytes: Int64 = 64 << 20
     /// Members that are never left out.
     static let required = [manifest, state, membership, facts, runs, checksums]
@@ -40,6 +43,14 @@ package enum ArchiveMember {
         case state: maximumStateBytes
         case manifest, checksums: BackupManifest.maximumBytes
         default: maximumBytes
+        }
+    }
+
+    /// - Throws: `.integrity` when a document is not canonical JSON, or the state has other keys than `stateKeys`.
+    static func checkDocument(_ bytes: [UInt8], at path: String) throws(BastionError) {
+        let document = try CanonicalJSON.check(bytes)
+        guard path != state || Set(document.members?.map(\.name) ?? []) == stateKeys else {
+            throw BastionError(.integrity, "the state has other top-level keys than a backup holds")
         }
     }
 

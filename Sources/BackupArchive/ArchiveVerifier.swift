@@ -39,9 +39,6 @@ package struct ArchiveVerifier: Sendable {
         package var failure: BastionError?
     }
 
-    /// Limit: a larger state is not loaded again.
-    package static let reloadLimit: Int64 = 32 << 20
-
     private let reload: StateReload?
 
     /// Without `reload`, `full` is `inconclusive` at best.
@@ -71,40 +68,40 @@ package struct ArchiveVerifier: Sendable {
     }
 
     private func full(_ file: ArchiveFile, _ sealed: String?, _ report: inout Report) throws(BastionError) {
-        let pass = Pass(keepState: reload != nil)
-        let facts = try ArchiveReader.read(file) { (path, piece) throws(BastionError) in try pass.take(path, Array(piece)) }
-        try pass.finish()
+        var kept: [String: [UInt8]] = [:]
+        let facts = try ArchiveReader.read(file) { (path, piece) throws(BastionError) in
+            if ArchiveMember.required.contains(path) { kept[path, default: []].append(contentsOf: piece) }
+        }
         // The file may have been changed between the two passes.
         try compare(facts.sha256, sealed ?? report.sha256 ?? "")
-        let manifest = try BackupManifest.read(pass.manifest)
-        try check(manifest, facts.members, pass)
+        try CanonicalJSON.check(kept[ArchiveMember.manifest, default: []])
+        let manifest = try BackupManifest.read(kept[ArchiveMember.manifest, default: []])
+        try check(manifest, facts.members, checksums: kept[ArchiveMember.checksums, default: []])
+        for path in manifest.files.map(\.path) where ArchiveMember.isJSON(path) {
+            try ArchiveMember.checkDocument(kept[path, default: []], at: path)
+        }
         report.manifest = manifest
-        try reloadState(pass, &report)
+        try reloadState(kept[ArchiveMember.state, default: []], &report)
         if manifest.source.mode == .stale { report.findings.append("the state is stale") }
         if manifest.source.assumedCommitted { report.findings.append("entries were assumed to be committed") }
     }
 
     private func check(
-        _ manifest: BackupManifest, _ members: [BackupManifest.File], _ pass: Pass
+        _ manifest: BackupManifest, _ members: [BackupManifest.File], checksums: [UInt8]
     ) throws(BastionError) {
         guard manifest.files == Array(members.dropFirst().dropLast()) else { throw wrong("its manifest lists other files") }
         let listed = ChecksumList.text(members.dropLast().map { ($0.path, $0.sha256) })
-        guard listed == pass.checksums else { throw wrong("its list of checksums is wrong") }
+        guard listed == checksums else { throw wrong("its list of checksums is wrong") }
         guard manifest.files.first?.sha256 == manifest.state.sha256 else { throw wrong("the digest of the state is wrong") }
-        guard Set(pass.stateKeys) == ArchiveMember.stateKeys else { throw wrong("its state has other top-level keys") }
         guard manifest.state.disagree.isEmpty else {
             throw wrong("nodes have a different state: \(manifest.state.disagree.joined(separator: ", "))")
         }
     }
 
-    private func reloadState(_ pass: Pass, _ report: inout Report) throws(BastionError) {
+    private func reloadState(_ state: [UInt8], _ report: inout Report) throws(BastionError) {
         guard let reload else {
             report.outcome = .inconclusive
             report.findings.append("the state was not reloaded: no state machine is available")
-            return
-        }
-        guard let state = pass.state else {
-            report.findings.append("the state is larger than \(ArchiveVerifier.reloadLimit) bytes and was not loaded again")
             return
         }
         guard try reload(state) == state else { throw wrong("its state changes when it is loaded") }
@@ -116,58 +113,5 @@ package struct ArchiveVerifier: Sendable {
 
     private func wrong(_ reason: String) -> BastionError {
         BastionError(.integrity, "the backup archive does not pass verification", detail: reason)
-    }
-
-    /// What one pass keeps: small members, and the state while it is small enough to be loaded.
-    private final class Pass {
-        private(set) var manifest: [UInt8] = []
-        private(set) var checksums: [UInt8] = []
-        private(set) var state: [UInt8]?
-        private(set) var stateKeys: [String] = []
-        private var current = ""
-        private var scanner: CanonicalScanner?
-        private var scanned: Set<String> = []
-
-        init(keepState: Bool) { state = keepState ? [] : nil }
-
-        func take(_ path: String, _ bytes: [UInt8]) throws(BastionError) {
-            if path != current { try begin(path) }
-            try scanner?.add(bytes)
-            switch path {
-            case ArchiveMember.manifest: manifest += bytes
-            case ArchiveMember.checksums: checksums += bytes
-            case ArchiveMember.state:
-                if let known = state, known.count + bytes.count > ArchiveVerifier.reloadLimit { state = nil }
-                state?.append(contentsOf: bytes)
-            default: break
-            }
-        }
-
-        /// - Throws: `.integrity` when a document is not complete, or is empty and so never began.
-        func finish() throws(BastionError) {
-            try begin("")
-            let documents = ArchiveMember.required.filter(ArchiveMember.isJSON)
-            guard scanned == Set(documents) else {
-                throw BastionError(.integrity, "the backup archive is damaged", detail: "a document is empty")
-            }
-        }
-
-        /// What the manifest says; whether it is true is found out later.
-        private var isTooLarge: Bool {
-            do throws(BastionError) {
-                return try BackupManifest.read(manifest).files.first.map { $0.size > ArchiveVerifier.reloadLimit } ?? false
-            } catch {
-                return false
-            }
-        }
-
-        private func begin(_ path: String) throws(BastionError) {
-            try scanner?.finish()
-            if scanner != nil { scanned.insert(current) }
-            if current == ArchiveMember.state { stateKeys = scanner?.topLevelKeys ?? [] }
-            current = path
-            if path == ArchiveMember.state, isTooLarge { state = nil }
-            scanner = ArchiveMember.isJSON(path) ? CanonicalScanner() : nil
-        }
     }
 }

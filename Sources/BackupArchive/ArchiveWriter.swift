@@ -17,13 +17,13 @@ package enum ArchiveWriter {
 
     /// - Parameter members: Paths in the archive, at most 100 bytes each, and what is in them.
     static func write(
-        _ members: [(path: String, body: MemberBody)], time: ArchiveTime, to sink: @escaping ArchiveSink
+        _ members: [(path: String, body: [UInt8])], time: ArchiveTime, to sink: @escaping ArchiveSink
     ) throws(BastionError) {
         guard let archive = archive_write_new() else { throw LibArchive.noMemory }
         defer { archive_write_free(archive) }
         let output = Output(sink)
         do throws(BastionError) {
-            let size = members.reduce(Int64(0)) { $0 + $1.body.size }
+            let size = members.reduce(Int64(0)) { $0 + Int64($1.body.count) }
             try open(archive, output, level: size > bestCompressionLimit ? 3 : 9)
             for member in members { try add(member.path, member.body, time, archive) }
             try LibArchive.check(archive_write_close(archive), archive)
@@ -63,25 +63,23 @@ package enum ArchiveWriter {
     }
 
     private static func add(
-        _ path: String, _ body: MemberBody, _ time: ArchiveTime, _ archive: OpaquePointer
+        _ path: String, _ body: [UInt8], _ time: ArchiveTime, _ archive: OpaquePointer
     ) throws(BastionError) {
         guard let entry = archive_entry_new() else { throw LibArchive.noMemory }
         defer { archive_entry_free(entry) }
         archive_entry_set_pathname(entry, path)
-        archive_entry_set_size(entry, body.size)
+        archive_entry_set_size(entry, Int64(body.count))
         archive_entry_set_filetype(entry, pgb_entry_regular)
         archive_entry_set_perm(entry, 0o600)
         archive_entry_set_uid(entry, 0)
         archive_entry_set_gid(entry, 0)
         archive_entry_set_mtime(entry, time_t(time.seconds), 0)
         try LibArchive.check(archive_write_header(archive, entry), archive)
-        try body.forEach { (bytes) throws(BastionError) in
-            var written = 0
-            while written < bytes.count {
-                let count = bytes.withUnsafeBytes { archive_write_data(archive, $0.baseAddress.map { $0 + written }, $0.count - written) }
-                guard count > 0 else { throw LibArchive.failure(archive) }
-                written += count
-            }
+        var written = 0
+        while written < body.count {
+            let count = body.withUnsafeBytes { archive_write_data(archive, $0.baseAddress.map { $0 + written }, $0.count - written) }
+            guard count > 0 else { throw LibArchive.failure(archive) }
+            written += count
         }
         try LibArchive.check(archive_write_finish_entry(archive), archive)
     }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Digests
 
 /// Everything that goes into one archive. Equal contents give equal bytes.
 package struct BackupContents: Sendable {
@@ -16,7 +17,7 @@ package struct BackupContents: Sendable {
     package var redacted: [BackupManifest.Redacted] = []
 
     /// Canonical JSON.
-    package var state: MemberBody
+    package var state: [UInt8]
     package var membership: [UInt8]
     package var facts: [UInt8]
     package var runs: [UInt8]
@@ -27,7 +28,7 @@ package struct BackupContents: Sendable {
 
     package init(
         createdAt: ArchiveTime, tool: BackupManifest.Tool, cluster: BackupManifest.Cluster, source: BackupManifest.Source,
-        raft: BackupManifest.Raft, stateFacts: BackupManifest.StateFacts, postgres: BackupManifest.Postgres, state: MemberBody,
+        raft: BackupManifest.Raft, stateFacts: BackupManifest.StateFacts, postgres: BackupManifest.Postgres, state: [UInt8],
         membership: [UInt8], facts: [UInt8], runs: [UInt8]
     ) {
         self.createdAt = createdAt
@@ -46,46 +47,39 @@ package struct BackupContents: Sendable {
     /// An archive ready to be written: its manifest and every member, in order.
     package struct Prepared: Sendable {
         package let manifest: BackupManifest
-        let members: [(path: String, body: MemberBody)]
+        let members: [(path: String, body: [UInt8])]
     }
 
     /// - Throws: `.invalidData` when a member or a field is not what the format allows.
     package func prepared() throws(BastionError) -> Prepared {
-        var middle = [(path: ArchiveMember.state, body: state), (path: ArchiveMember.membership, body: MemberBody.bytes(membership))]
-        if let configuration { middle.append((ArchiveMember.configuration, .bytes(configuration))) }
+        var middle = [(path: ArchiveMember.state, body: state), (path: ArchiveMember.membership, body: membership)]
+        if let configuration { middle.append((ArchiveMember.configuration, configuration)) }
         for (name, bytes) in runbooks.sorted(by: { Array($0.key.utf8).lexicographicallyPrecedes(Array($1.key.utf8)) }) {
-            middle.append(("\(ArchiveMember.runbookFolder)\(name).yaml", .bytes(bytes)))
+            middle.append(("\(ArchiveMember.runbookFolder)\(name).yaml", bytes))
         }
-        middle += [(ArchiveMember.facts, .bytes(facts)), (ArchiveMember.runs, .bytes(runs))]
+        middle += [(ArchiveMember.facts, facts), (ArchiveMember.runs, runs)]
         try check(middle)
-        let files = middle.map { BackupManifest.File(path: $0.path, size: $0.body.size, sha256: $0.body.sha256) }
+        let files = middle.map { BackupManifest.File(path: $0.path, size: Int64($0.body.count), sha256: SHA256.hex($0.body)) }
         var known = stateFacts
         known.sha256 = files[0].sha256
         let id = try BackupManifest.id(createdAt: createdAt, epoch: cluster.epoch, index: raft.index, files: files)
         let manifest = BackupManifest(id: id, contents: self, state: known, files: files)
         try refusing { () throws(BastionError) in try manifest.validate() }
-        let document = (path: ArchiveMember.manifest, body: MemberBody.bytes(try CanonicalJSON.encode(manifest)))
-        let listed = [(document.path, document.body.sha256)] + files.map { ($0.path, $0.sha256) }
-        let checksums = (path: ArchiveMember.checksums, body: MemberBody.bytes(ChecksumList.text(listed)))
+        let document = (path: ArchiveMember.manifest, body: try CanonicalJSON.encode(manifest))
+        let listed = [(document.path, SHA256.hex(document.body))] + files.map { ($0.path, $0.sha256) }
+        let checksums = (path: ArchiveMember.checksums, body: ChecksumList.text(listed))
         return Prepared(manifest: manifest, members: [document] + middle + [checksums])
     }
 
-    private func check(_ members: [(path: String, body: MemberBody)]) throws(BastionError) {
+    private func check(_ members: [(path: String, body: [UInt8])]) throws(BastionError) {
         try refusing { () throws(BastionError) in
             guard runbooks.count <= ArchiveMember.maximumRunbooks else {
                 throw BastionError(.integrity, "more than \(ArchiveMember.maximumRunbooks) runbooks")
             }
             for (path, body) in members {
                 guard ArchiveMember.rank(path) != nil else { throw BastionError(.integrity, "\"\(path)\" is not a known path") }
-                guard body.size <= ArchiveMember.limit(path) else { throw BastionError(.integrity, "\"\(path)\" is too large") }
-                guard ArchiveMember.isJSON(path) else { continue }
-                var scanner = CanonicalScanner()
-                try body.forEach { (piece) throws(BastionError) in try scanner.add(piece) }
-                try scanner.finish()
-                guard path == ArchiveMember.state else { continue }
-                guard Set(scanner.topLevelKeys) == ArchiveMember.stateKeys else {
-                    throw BastionError(.integrity, "the state has other top-level keys than a backup holds")
-                }
+                guard body.count <= ArchiveMember.limit(path) else { throw BastionError(.integrity, "\"\(path)\" is too large") }
+                if ArchiveMember.isJSON(path) { try ArchiveMember.checkDocument(body, at: path) }
             }
         }
     }

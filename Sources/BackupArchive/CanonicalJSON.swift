@@ -6,8 +6,6 @@ import FoundationEssentials
 package enum CanonicalJSON {
     /// Limit: nesting of arrays and objects.
     static let maximumDepth = 64
-    /// Limit: bytes of one key; the scanner keeps one key for each level.
-    static let maximumKeyBytes = 4_096
     static let largestInteger: Int64 = (1 << 53) - 1
 
     /// - Throws: `.invalidData` for a value that has no canonical form, such as one with a fraction.
@@ -26,10 +24,32 @@ package enum CanonicalJSON {
 
     /// - Throws: `.integrity` when `bytes` are not one document in canonical form.
     @discardableResult
-    package static func check(_ bytes: [UInt8]) throws(BastionError) -> CanonicalScanner {
-        var scanner = CanonicalScanner()
-        try scanner.add(bytes)
-        try scanner.finish()
-        return scanner
+    package static func check(_ bytes: [UInt8]) throws(BastionError) -> JSONValue {
+        let value: JSONValue
+        do throws(BastionError) { value = try JSONParser.parse(bytes, maximumDepth: maximumDepth) } catch { throw problem(error.message) }
+        try checkKeysAndNumbers(of: value)
+        guard value.canonicalBytes == bytes else { throw problem("it has white space, or an escape that is not necessary") }
+        return value
+    }
+
+    private static func checkKeysAndNumbers(of value: JSONValue) throws(BastionError) {
+        switch value {
+        case .number(let text):
+            guard let number = Int64(text), number.magnitude <= largestInteger, text != "-0" else {
+                throw problem("a number is not an integer of at most 53 bits in its shortest form")
+            }
+        case .array(let elements):
+            for element in elements { try checkKeysAndNumbers(of: element) }
+        case .object(let members):
+            guard zip(members, members.dropFirst()).allSatisfy({ $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }) else {
+                throw problem("keys are not sorted")
+            }
+            for member in members { try checkKeysAndNumbers(of: member.value) }
+        case .null, .bool, .string: break
+        }
+    }
+
+    private static func problem(_ reason: String) -> BastionError {
+        BastionError(.integrity, "a document is not canonical JSON", detail: reason)
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Digests
 import Glibc
 import Host
 
@@ -15,7 +16,7 @@ package struct FileBundle {
         }
 
         /// 64 hexadecimal digits.
-        package var sha256: String { MemberBody.bytes(bytes).sha256 }
+        package var sha256: String { SHA256.hex(bytes) }
     }
 
     package var folder: String
@@ -40,7 +41,7 @@ package struct FileBundle {
         let partial = "\(directory)/.\(name).partial-\(getpid())"
         let size = Count()
         try DurableFiles.create(partial) { (file) throws(BastionError) in
-            let files = members.map { ("\(folder)/\($0.path)", MemberBody.bytes($0.bytes)) }
+            let files = members.map { ("\(folder)/\($0.path)", $0.bytes) }
             try ArchiveWriter.write(files, time: createdAt) { (piece) throws(BastionError) in
                 size.bytes += Int64(piece.count)
                 try DurableFiles.append(piece, to: file, path: partial)

@@ -74,30 +74,3 @@ package final class Spool: @unchecked Sendable {
         }
     }
 }
-
-/// The content of one member of an archive.
-package enum MemberBody: Sendable {
-    case bytes([UInt8])
-    case spool(Spool)
-
-    package var size: Int64 {
-        switch self {
-        case .bytes(let bytes): Int64(bytes.count)
-        case .spool(let spool): spool.size
-        }
-    }
-
-    package var sha256: String {
-        switch self {
-        case .bytes(let bytes): SHA256.hex(bytes)
-        case .spool(let spool): spool.sha256
-        }
-    }
-
-    package func forEach(_ body: ([UInt8]) throws(BastionError) -> Void) throws(BastionError) {
-        switch self {
-        case .bytes(let bytes): try body(bytes)
-        case .spool(let spool): try spool.forEach(body)
-        }
-    }
-}

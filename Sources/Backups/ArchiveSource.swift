@@ -74,7 +74,7 @@ package struct ArchiveSource {
             postgres: .init(
                 systemIdentifier: state.systemIdentifier.map { "\($0)" }, primary: state.primary?.node.rawValue,
                 timeline: state.primary.map { Int64($0.timeline.rawValue) }),
-            state: .bytes(archived.bytes), membership: try membership(), facts: try facts(),
+            state: archived.bytes, membership: try membership(), facts: try facts(),
             runs: try CanonicalJSON.encode(Array((archived.state.runs ?? []).suffix(100))))
         contents.series = request.series
         contents.labels = request.labels

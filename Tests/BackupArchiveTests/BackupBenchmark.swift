@@ -11,14 +11,14 @@ import Testing
     private let folder = Folder()
 
     @Test func `a large state: archive and full verification beside the guide's script`() throws {
-        let bytes = getenv("PGBASTION_BENCHMARK_BYTES").flatMap { Int64(String(cString: $0)) } ?? 1 << 30
+        let bytes = getenv("PGBASTION_BENCHMARK_BYTES").flatMap { Int64(String(cString: $0)) } ?? 64 << 20
         let directory = folder.file("large")
         #expect(mkdir(directory, 0o700) == 0)
-        let state = try synthetic(bytes, directory)
+        let state = synthetic(bytes)
         let archive = directory + "/archive.tar.gz"
         let stored = try timed {
             var contents = Fixture.contents()
-            contents.state = .spool(state)
+            contents.state = state
             let prepared = try contents.prepared()
             try DurableFiles.create(archive) { (file) throws(BastionError) in
                 try ArchiveWriter.write(prepared) { (piece) throws(BastionError) in
@@ -33,15 +33,7 @@ import Testing
         let peak = try peakKibibytes()
         let raw = directory + "/raft/state"
         #expect(mkdir(directory + "/raft", 0o700) == 0)
-        try DurableFiles.create(raw) { (file) throws(BastionError) in
-            try state.forEach { (piece) throws(BastionError) in
-                var outcome = Result<Void, BastionError>.success(())
-                piece.withUnsafeBytes { bytes in
-                    outcome = Result { () throws(BastionError) in try DurableFiles.append(bytes, to: file, path: raw) }
-                }
-                try outcome.get()
-            }
-        }
+        try Fixture.overwrite(raw, state)
         let script = "cd '\(directory)' && cp -a raft copy && (cd copy && sha256sum -b * > checksums.sha256) && tar -czf copy.tar.gz copy"
         let guide = try timed { #expect(system(script) == 0) }
         let size = try ArchiveFile(path: archive).size
@@ -88,13 +80,12 @@ import Testing
     }
 
     /// History entries of about 107 bytes, as a decision record has them.
-    private func synthetic(_ bytes: Int64, _ directory: String) throws -> Spool {
-        let spool = Spool(folder: directory)
+    private func synthetic(_ bytes: Int64) -> [UInt8] {
         let parts = String(decoding: Fixture.state, as: UTF8.self).split(separator: "\"events\":null")
-        try spool.append(Array("\(parts[0])\"events\":[".utf8))
+        var state = Array("\(parts[0])\"events\":[".utf8)
         var piece = ""
         var number: UInt64 = 0
-        while spool.size < bytes {
+        while state.count < bytes {
             piece = ""
             for _ in 0..<5_000 {
                 number += 1
@@ -102,9 +93,8 @@ import Testing
                 piece +=
                     "\(number == 1 ? "" : ","){\"at\":\(1_771_293_600_000 + number),\"hash\":\"\(String(mixed, radix: 16))\",\"kind\":\"health\",\"node\":\"node\(number % 3 + 1)\",\"text\":\"checked\"}"
             }
-            try spool.append(Array(piece.utf8))
+            state += piece.utf8
         }
-        try spool.append(Array("]\(parts[1])".utf8))
-        return spool
+        return state + Array("]\(parts[1])".utf8)
     }
 }

@@ -38,13 +38,9 @@ import Testing
     @Test func `a state too large for the best compression has the same header, and the host accepts it`() throws {
         let parts = String(decoding: Fixture.state, as: UTF8.self).split(separator: "\"events\":null")
         let event = "{\"text\":\"\(String(repeating: "checked ", count: 128))\"}"
-        let spool = Spool(folder: "/tmp")
-        try spool.append(Array("\(parts[0])\"events\":[\(event)".utf8))
-        let piece = Array(String(repeating: "," + event, count: 1_000).utf8)
-        while spool.size <= ArchiveWriter.bestCompressionLimit { try spool.append(piece) }
-        try spool.append(Array("]\(parts[1])".utf8))
+        let events = String(repeating: "," + event, count: Int(ArchiveWriter.bestCompressionLimit) / event.utf8.count)
         var contents = Fixture.contents()
-        contents.state = .spool(spool)
+        contents.state = Array("\(parts[0])\"events\":[\(event)\(events)]\(parts[1])".utf8)
         let bytes = try Fixture.bytes(contents)
         #expect(Array(bytes.prefix(10)) == GzipLayer.header)
         #expect(try Fixture.bytes(contents) == bytes)

@@ -1,4 +1,5 @@
 import ClusterModel
+import Digests
 import Glibc
 import Testing
 
@@ -101,6 +102,32 @@ import Testing
         #expect(code(#""format":"#, #""formal":"#) == .invalidData)
         #expect(code(#""included":false"#, #""included":true"#) == .integrity)
         #expect(code(#""index":42"#, #""index":43"#) == .integrity)
+    }
+
+    @Test func `a state above the limit is refused by its header`() throws {
+        let manifest = try #require(try HostileTar.members().first)
+        let state = HostileTar.entry(ArchiveMember.folder + ArchiveMember.state, declared: (256 << 20) + 1)
+        let packed = try HostileTar.gzip(HostileTar.entry(manifest.path, manifest.bytes) + state + HostileTar.end)
+        #expect(try outcome(gzip: packed).failure?.detail == "\"state/fsm.json\" is larger than it can be")
+    }
+
+    @Test(arguments: [
+        (ArchiveMember.state, "{}", "top-level keys"), (ArchiveMember.facts, "{ }", "not canonical"),
+        (ArchiveMember.runs, "", "not canonical"), (ArchiveMember.membership, "[1.5]", "not canonical"),
+    ])
+    func `a wrong document is found although all checksums match`(path: String, text: String, finding: String) throws {
+        let contents = Fixture.contents()
+        let members = try contents.prepared().members.dropFirst().dropLast().map { ($0.path, $0.path == path ? Array(text.utf8) : $0.body) }
+        let files = members.map { BackupManifest.File(path: $0.0, size: Int64($0.1.count), sha256: SHA256.hex($0.1)) }
+        var facts = contents.stateFacts
+        facts.sha256 = files[0].sha256
+        let id = try BackupManifest.id(createdAt: contents.createdAt, epoch: 1, index: 42, files: files)
+        let manifest = BackupManifest(id: id, contents: contents, state: facts, files: files)
+        let listed = [(ArchiveMember.manifest, try CanonicalJSON.encode(manifest))] + members
+        let all = listed + [(ArchiveMember.checksums, ChecksumList.text(listed.map { ($0.0, SHA256.hex($0.1)) }))]
+        let report = try outcome(gzip: try ArchiveWriter.bytes(of: BackupContents.Prepared(manifest: manifest, members: all)))
+        #expect(report.outcome == .failed)
+        #expect(report.findings.first?.contains(finding) == true)
     }
 
     @Test func `a bomb is refused in little memory`() throws {

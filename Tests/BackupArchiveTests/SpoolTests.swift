@@ -24,14 +24,6 @@ import Testing
         #expect(Files.names(in: path).isEmpty)
     }
 
-    @Test func `a spooled state gives the same archive as one in memory`() throws {
-        let spool = Spool(folder: "/tmp", memoryLimit: 10)
-        try spool.append(Fixture.state)
-        var contents = Fixture.contents()
-        contents.state = .spool(spool)
-        #expect(try Fixture.bytes(contents) == Fixture.bytes())
-    }
-
     @Test(.enabled(if: geteuid() == 0)) func `files that root writes belong to the owner of the directory (F06)`() throws {
         let directory = folder.file("owned")
         var repository = Fixture.repository(directory)

@@ -111,7 +111,7 @@ import Testing
         let prepared = try BackupContents(
             createdAt: manifest.createdAt, tool: .init(version: version, commit: "abc"), cluster: manifest.cluster, source: manifest.source,
             raft: manifest.raft, stateFacts: .init(schemaVersion: 1, agreedBy: [], disagree: [], counts: [:]), postgres: manifest.postgres,
-            state: .bytes(state.canonicalBytes), membership: Array("{}".utf8), facts: Array("{}".utf8), runs: Array("[]".utf8)
+            state: state.canonicalBytes, membership: Array("{}".utf8), facts: Array("{}".utf8), runs: Array("[]".utf8)
         ).prepared()
         try DurableFiles.replace(try ArchiveWriter.bytes(of: prepared), at: path)
         unlink(path + ".sha256")

@@ -7,8 +7,8 @@ import Synchronization
 
 /// The backup location `-`.
 enum StandardStreams {
-    /// Limit: the largest state that the archive format allows.
-    private static let maximumInputBytes: Int = 4 << 30
+    /// Limit: well above an archive of the largest state.
+    private static let maximumInputBytes: Int = 1 << 30
     /// A restore opens its archive twice, for the plan and for the run.
     private static let input: Mutex<ArchiveFile?> = Mutex(nil)
 
