@@ -157,7 +157,7 @@ let package = Package(
             dependencies: ["Host", "ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", nio("NIOCore")],
             swiftSettings: strict),
         .target(name: "VirtualIP", dependencies: ["ClusterModel", "CLinux"], swiftSettings: strict),
-        .target(name: "ConfigFiles", dependencies: ["Host", "ClusterModel", "AccessRules", "CLibYAML"], swiftSettings: compact),
+        .target(name: "ConfigFiles", dependencies: ["Host", "ClusterModel", "AccessRules", "CLibPQ", "CLibYAML"], swiftSettings: compact),
         .target(
             name: "Telemetry",
             dependencies: [

@@ -11,6 +11,8 @@ TAKE(PGconn *, PQconnectStart, (const char *conninfo), conninfo)
 TAKE(PGconn *, PQconnectStartParams, (const char *const *keywords, const char *const *values, int expand_dbname), keywords,
      values, expand_dbname)
 TAKE(PGconn *, PQconnectdb, (const char *conninfo), conninfo)
+TAKE(void, PQconninfoFree, (PQconninfoOption *options), options)
+TAKE(PQconninfoOption *, PQconninfoParse, (const char *conninfo, char **message), conninfo, message)
 TAKE(int, PQconsumeInput, (PGconn *conn), conn)
 TAKE(char *, PQencryptPasswordConn, (PGconn *conn, const char *passwd, const char *user, const char *algorithm), conn, passwd,
      user, algorithm)

@@ -12,8 +12,9 @@ package struct LoadedConfiguration: Sendable, Hashable {
 /// Reads `pgbastion.yaml`. All errors of a file are reported at once, each with its place.
 package enum ConfigurationFile {
     /// - Parameter tokenFiles: `.skip` for a client that may not read `api.auth_token_file`; the token is nil then.
+    /// - Parameter readsDSN: False for a client that uses neither `postgresql.connect_dsn` nor the server's port: libpq is not loaded.
     package static func load(
-        path: String, tokenFiles: TokenFileAccess = .standard
+        path: String, tokenFiles: TokenFileAccess = .standard, readsDSN: Bool = true
     ) throws(ConfigurationErrors) -> LoadedConfiguration {
         let bytes: [UInt8]
         do throws(FileProblem) {
@@ -22,7 +23,7 @@ package enum ConfigurationFile {
             throw ConfigurationErrors(
                 path, [Diagnostic(.error, file: path, position: .start, "could not read the file: \(error.reason)")])
         }
-        return try parse(bytes, file: path, tokenFiles: tokenFiles)
+        return try parse(bytes, file: path, tokenFiles: tokenFiles, readsDSN: readsDSN)
     }
 
     package static func parse(
@@ -32,7 +33,7 @@ package enum ConfigurationFile {
     }
 
     package static func parse(
-        _ bytes: [UInt8], file: String, tokenFiles: TokenFileAccess = .standard
+        _ bytes: [UInt8], file: String, tokenFiles: TokenFileAccess = .standard, readsDSN: Bool = true
     ) throws(ConfigurationErrors) -> LoadedConfiguration {
         let document = YAMLDocument.read(bytes, file: file)
         let collector = DiagnosticCollector(file: file, errors: document.errors)
@@ -43,7 +44,7 @@ package enum ConfigurationFile {
                 "a secret was redacted from this file in the backup", at: position,
                 hint: "replace \(Redactor.mark) with the secret")
         }
-        let configuration = ConfigurationReader(collector: collector, tokenFiles: tokenFiles).read(root)
+        let configuration = ConfigurationReader(collector: collector, tokenFiles: tokenFiles, readsDSN: readsDSN).read(root)
         guard collector.errors.isEmpty, let configuration else { throw ConfigurationErrors(file, collector.errors) }
         let warnings = collector.warnings.sorted { $0.position < $1.position }
         return LoadedConfiguration(configuration: configuration, warnings: warnings, positions: collector.positions)

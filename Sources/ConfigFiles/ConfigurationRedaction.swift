@@ -157,7 +157,7 @@ private struct LineStarts {
 
 /// The passwords in a connection string, and the string without them.
 struct ConnectionSecrets {
-    private static let keys: Set<String> = ["password", "sslpassword", "oauth_client_secret"]
+    private static let keys: Set<String> = ConnectionSettings.secretKeys
     private(set) var secrets: [String] = []
     private(set) var cleaned: String
 
@@ -176,8 +176,7 @@ struct ConnectionSecrets {
             self = ConnectionSecrets(whole: text)
             return
         }
-        let isURI = text.hasPrefix("postgresql://") || text.hasPrefix("postgres://")
-        let ranges = isURI ? Self.uriSecrets(text) : Self.keywordSecrets(text)
+        let ranges = ConnectionSettings.isURI(text) ? Self.uriSecrets(text) : Self.keywordSecrets(text)
         secrets = ranges.map { String(text[$0]) }.filter { !$0.isEmpty }
         // Also without quotes and escapes, as the server is given it.
         secrets += secrets.map { $0.filter { $0 != "'" && $0 != "\\" } }.filter { !$0.isEmpty }

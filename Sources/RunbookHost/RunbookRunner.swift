@@ -37,7 +37,7 @@ package struct RunbookRunner: Sendable {
 
     private static func stateDirectory(_ path: String) -> String {
         do throws(ConfigurationErrors) {
-            return try ConfigurationFile.load(path: path, tokenFiles: .skip).configuration.node.stateDirectory
+            return try ConfigurationFile.load(path: path, tokenFiles: .skip, readsDSN: false).configuration.node.stateDirectory
         } catch {
             return "/var/lib/pgbastion"
         }

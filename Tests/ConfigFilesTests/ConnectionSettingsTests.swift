@@ -38,6 +38,27 @@ import Testing
         #expect(throws: ConnectionSettings.Problem.self) { try ConnectionSettings(parsing: dsn) }
     }
 
+    @Test(arguments: [
+        "host=a password=x canary", "password=x canary=1", "postgresql://u:canary%zz@a/db", "postgresql://u:canary@[::1/db",
+        "postgresql://u:x@canary@a/db", "postgresql://u:x?canary@a/db", "postgresql://a?password=canary@b", "postgresql://u:canary/x@a",
+        "postgresql://u:canary%ff@a", "password=x\0canary",
+    ])
+    func `K14 a refusal never quotes the password, and redaction removes the whole string`(dsn: String) {
+        let problem = #expect(throws: ConnectionSettings.Problem.self) { try ConnectionSettings(parsing: dsn) }
+        #expect(problem?.reason.contains("canary") == false)
+        #expect(ConnectionSecrets(dsn).cleaned == Redactor.mark)
+    }
+
+    @Test func `K14 a client that skips the connection string judges neither it nor the port that it may name`() throws {
+        let start = "node: {name: a, address: 10.0.1.1}\napi: {port: 5434}\npostgresql: {connect_dsn: "
+        for dsn in ["port=6000", "nohost=a"] {
+            let loaded = try ConfigurationFile.parse(Array("\(start)\(dsn)}".utf8), file: "f", readsDSN: false)
+            #expect(loaded.configuration.api.port == 5434)
+        }
+        #expect(try ConfigurationFile.parse(text: start + "port=6000}").configuration.postgresql?.port == 6000)
+        #expect(throws: ConfigurationErrors.self) { try ConfigurationFile.parse(text: start + "port=6000 nohost=a}") }
+    }
+
     @Test func `K14 the password is in the parameters and nowhere else`() throws {
         let settings = try ConnectionSettings(parsing: "host=a password='x y' user=u")
         let parameters = settings.parameters(defaultPort: 5434).map { "\($0.key)=\($0.value)" }

@@ -42,7 +42,7 @@ enum LayerTable {
         "ProxyServer": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", "NIOCore"]),
         "VirtualIP": Layer(level: 3, modules: ["ClusterModel", "CLinux"]),
         "BackupArchive": Layer(level: 3, modules: ["ClusterModel", "Digests", "CLibArchive", "CLinux"]),
-        "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "CLibYAML"]),
+        "ConfigFiles": Layer(level: 3, modules: ["ClusterModel", "AccessRules", "CLibPQ", "CLibYAML"]),
         // Decision 0031: files that are built into the program.
         "Telemetry": Layer(level: 3, modules: ["ClusterModel", "CEmbedded", "Logging"]),
         // Decision 0004: the vocabulary of the library it adapts.

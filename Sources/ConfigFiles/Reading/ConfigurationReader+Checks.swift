@@ -149,7 +149,7 @@ extension ConfigurationReader {
             Listener(
                 key: "metrics.port", port: configuration.metrics.port, addresses: configuration.metrics.bindAddresses),
         ]
-        if let postgresql = configuration.postgresql {
+        if let postgresql = configuration.postgresql, readsDSN {
             let isFromDSN = postgresql.portOrigin == .connectDSN
             let key = isFromDSN ? "postgresql.connect_dsn" : "postgresql.port"
             // A name or "*" may stand for any address.

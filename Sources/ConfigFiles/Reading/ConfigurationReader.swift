@@ -7,6 +7,7 @@ import ClusterModel
 struct ConfigurationReader {
     let collector: DiagnosticCollector
     let tokenFiles: TokenFileAccess
+    let readsDSN: Bool
 
     /// The configuration; complete only when the collector has no errors afterwards.
     func read(_ root: YAMLNode) -> NodeConfiguration? {
@@ -33,6 +34,7 @@ struct ConfigurationReader {
                 reportUnknown(entry, name, among: names)
                 continue
             }
+            if name == "postgresql.connect_dsn", !readsDSN { continue }
             if let key = ConfigurationKey.named[name] {
                 collector.notePosition(of: name, entry.value.isNull ? entry.position : entry.value.position)
                 key.read(ValueReader(name: name, node: entry.value, collector: collector), &result)

@@ -39,13 +39,13 @@ package struct ConnectionSettings: Sendable, Hashable, CustomStringConvertible {
         if let user { parts.append("user=\(ConnectionSettings.quoted(user))") }
         if password != nil { parts.append("password=(hidden)") }
         for (key, value) in options.sorted(by: { $0.key < $1.key }) {
-            let isSecret = ConnectionSettings.secretOptions.contains(key)
+            let isSecret = ConnectionSettings.secretKeys.contains(key)
             parts.append("\(key)=\(isSecret ? "(hidden)" : ConnectionSettings.quoted(value))")
         }
         return parts.joined(separator: " ")
     }
 
-    private static let secretOptions: Set<String> = ["sslpassword", "oauth_client_secret"]
+    static let secretKeys: Set<String> = ["password", "sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key"]
 
     private static func quoted(_ value: String) -> String {
         let isPlain = !value.isEmpty && !value.unicodeScalars.contains { $0 == "'" || $0 == "\\" || $0.properties.isWhitespace }

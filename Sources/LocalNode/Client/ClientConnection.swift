@@ -54,7 +54,7 @@ package enum ClientConnection {
     private static func configuration(_ options: ConnectionOptions) throws(BastionError) -> NodeConfiguration? {
         guard options.isConfigurationGiven || Files.isReadable(options.configurationPath) else { return nil }
         do throws(ConfigurationErrors) {
-            return try ConfigurationFile.load(path: options.configurationPath, tokenFiles: .skip).configuration
+            return try ConfigurationFile.load(path: options.configurationPath, tokenFiles: .skip, readsDSN: false).configuration
         } catch {
             if options.isConfigurationGiven { throw error.bastionError }
             return nil
