@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Operations
 
 /// What `backup create` asks of the daemon. A Raft election delays these requests instead of failing them.
@@ -57,18 +58,17 @@ package struct BackupConnection: Sendable {
     func retrying<Value>(
         also: Set<ErrorCode> = [], _ request: () async throws(BastionError) -> Value
     ) async throws(BastionError) -> Value {
-        let began = ContinuousClock.now
         var hasNoted = false
-        while true {
-            do throws(BastionError) { return try await request() } catch {
-                let elapsed = ContinuousClock.now - began
-                guard also.union([.noLeader, .notLeader, .busy, .timeout]).contains(error.code), elapsed < leaderWait else { throw error }
-                if !hasNoted, elapsed > .seconds(2) {
-                    note("waiting up to \(DurationValue(leaderWait)) for a Raft leader")
-                    hasNoted = true
-                }
+        let last = await Retry(timeout: leaderWait, interval: Self.retryInterval).result { (_) async throws(BastionError) -> Value in
+            try await request()
+        } while: { result, delay in
+            guard let code = result.failure?.code, also.union([.noLeader, .notLeader, .busy, .timeout]).contains(code) else { return false }
+            if !hasNoted, delay > .seconds(2) {
+                note("waiting up to \(DurationValue(leaderWait)) for a Raft leader")
+                hasNoted = true
             }
-            do { try await Task.sleep(for: Self.retryInterval) } catch { throw BastionError(.interrupted, "the backup was interrupted") }
+            return true
         }
+        return try last.get()
     }
 }

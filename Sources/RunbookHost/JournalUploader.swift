@@ -48,7 +48,7 @@ final class JournalUploader {
         // A restarting daemon refuses at once; only an attempt that waited must not delay every line.
         nextAttempt = .now + (error.code == .unavailable ? .zero : .seconds(10))
         if error.checks.first?.id == "journal.contiguous" { uploadedCount = 0 }
-        guard !error.code.isTransient, !hasWarned else { return }
+        guard !error.code.isRetryable, !hasWarned else { return }
         hasWarned = true
         let reason: String = error.code == .notFound ? "the daemon is of an older version" : error.message
         note("note: for now this run can be continued only on this machine (\(reason))")

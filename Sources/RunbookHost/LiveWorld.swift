@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 import LocalNode
 import Operations
 import Runbooks
@@ -284,10 +285,16 @@ final class LiveWorld: RunWorld {
 
     /// A run can take or release its own lock twice without harm. An offline run does not wait: it expects no working cluster.
     private func invoke(lockOperation: String, input: JSONValue, timeout: Duration) async -> Result<JSONValue, BastionError> {
-        let console = means.console
-        var retry = TransientRetry(signals: console.signals) { console.note("lock: \(VisibleText.line($0.message)); retrying") }
-        if lockRequest?.isOffline == true { retry.timeout = .zero }
-        return await retry.result { await invoke(lockOperation, input, context: nil, timeout: timeout) }
+        var hasNoted = false
+        let retry = Retry(timeout: lockRequest?.isOffline == true ? .zero : .seconds(15))
+        return await retry.result { (_) async throws(BastionError) -> JSONValue in
+            try await invoke(lockOperation, input, context: nil, timeout: timeout).get()
+        } while: { result, _ in
+            guard let error = result.failure, error.code.isRetryable, error.code != .locked, signals.isEmpty else { return false }
+            if !hasNoted { means.console.note("lock: \(VisibleText.line(error.message)); retrying") }
+            hasNoted = true
+            return true
+        }
     }
 
     /// Every 10 s, for as long as the run lives.

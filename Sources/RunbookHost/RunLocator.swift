@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Operations
 import Runbooks
 
@@ -55,8 +56,11 @@ struct RunLocator {
     ///
     /// - Parameter isRequired: There is no local journal, so an election is waited for, and a failure is an error.
     private func clusterJournal(runID: String, isRequired: Bool) async throws(BastionError) -> [String] {
-        let retry = isRequired ? TransientRetry() : TransientRetry(timeout: .zero)
-        let reply = await retry.result { await daemon.result(of: "run.journal", input: RunInputs.identifying(runID: runID)) }
+        let reply = await Retry(timeout: isRequired ? .seconds(15) : .zero).result { (_) async throws(BastionError) -> JSONValue in
+            try await daemon.result(of: "run.journal", input: RunInputs.identifying(runID: runID)).get()
+        } while: { result, _ in
+            result.failure?.code.isRetryable == true
+        }
         do throws(BastionError) { return try JSONText.decode(RunJournalOperation.Output.self, from: try reply.get()).lines } catch {
             // A daemon of an older version does not know the operation.
             guard isRequired, error.code != .notFound else { return [] }

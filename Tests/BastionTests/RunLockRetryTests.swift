@@ -25,7 +25,7 @@ import Testing
     }
 
     /// `timeout` is also the error of a lost answer.
-    @Test(arguments: [ErrorCode.timeout, .unavailable, .noLeader, .notLeader])
+    @Test(arguments: [ErrorCode.timeout, .unavailable, .noLeader, .notLeader, .busy])
     func `the lock is taken and released after a transient error`(code: ErrorCode) async throws {
         let daemon = FailingDaemon(code: code)
         let world = try world(daemon: daemon)
@@ -52,13 +52,6 @@ import Testing
         signals.add(.interrupt)
         #expect(try await world(daemon: daemon).acquireLock(lock())?.code == .unavailable)
         #expect(daemon.lockCalls == ["run.lock"])
-    }
-
-    @Test func `the timeout ends the retries`() async {
-        let result: Result<Int, BastionError> = await TransientRetry(timeout: .milliseconds(100)).result {
-            .failure(BastionError(.noLeader, "there is no leader"))
-        }
-        #expect(result == .failure(BastionError(.noLeader, "there is no leader")))
     }
 }
 

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Operations
 
 /// `wait` and `op wait`: repeats the request until its deadline while no daemon is available, as during a restart.
@@ -13,29 +14,25 @@ struct WaitLoop: Sendable {
     /// Ends like its last attempt.
     func run(through invoker: any OperationInvoker) async throws(BastionError) -> OperationEnvelope {
         let start = ContinuousClock.now
-        let limit = call.waitLimit ?? .zero
-        var attempt = call
-        var isRetry = false
-        while true {
-            let result: Result<OperationEnvelope, BastionError>
-            let failure: BastionError?
-            do throws(BastionError) {
-                var answer = try await invoker.invoke(attempt)
-                // The daemon has timed only this attempt.
-                if isRetry, answer.data?["elapsed_seconds"] != nil {
-                    answer.data?.setMember("elapsed_seconds", .number("\(start.duration(to: .now).inSeconds)"))
-                }
-                (result, failure) = (.success(answer), answer.error)
-            } catch {
-                (result, failure) = (.failure(error), error)
+        var hasNoted = false
+        let retry = Retry(timeout: call.waitLimit ?? .zero, interval: Self.interval)
+        let last = await retry.result { (delay) async throws(BastionError) -> OperationEnvelope in
+            var attempt = call
+            attempt.waitLimit = call.waitLimit.map { $0 - delay }
+            attempt.timeout -= delay
+            var answer = try await invoker.invoke(attempt)
+            // The daemon has timed only this attempt.
+            if delay > .zero, answer.data?["elapsed_seconds"] != nil {
+                answer.data?.setMember("elapsed_seconds", .number("\(start.duration(to: .now).inSeconds)"))
             }
-            let elapsed = start.duration(to: .now) + Self.interval
-            guard let failure, failure.code == .unavailable, elapsed < limit else { return try result.get() }
-            if !isRetry, !isQuiet { terminal.note("pgbastion: note: \(failure.message); retrying until the timeout") }
-            isRetry = true
-            await terminal.pause(Self.interval)
-            attempt.waitLimit = limit - elapsed
-            attempt.timeout = call.timeout - elapsed
+            return answer
+        } while: { result, _ in
+            let failure: BastionError? = if case .success(let answer) = result { answer.error } else { result.failure }
+            guard let failure, failure.code == .unavailable else { return false }
+            if !hasNoted, !isQuiet { terminal.note("pgbastion: note: \(failure.message); retrying until the timeout") }
+            hasNoted = true
+            return true
         }
+        return try last.get()
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Operations
 
 /// Asks daemons over HTTP: the endpoints in the order given, until one answers.
@@ -44,12 +45,13 @@ package struct HTTPOperationInvoker: OperationInvoker {
     func send(
         _ request: ClientRequest, timeout: Duration, mayRepeat: Bool
     ) async throws(BastionError) -> (answer: ClientAnswer, endpoint: Endpoint) {
-        let retryDeadline = ContinuousClock.now.advanced(by: min(timeout, Self.rateLimitTimeout))
-        while true {
-            let result = try await tryEndpoints(with: request, timeout: timeout, mayRepeat: mayRepeat)
-            guard result.answer.status == ErrorCode.rateLimited.httpStatus, .now < retryDeadline else { return result }
-            do { try await Task.sleep(for: .seconds(1) / RateLimiter.perSecond) } catch { return result }
+        let retry = Retry(timeout: min(timeout, Self.rateLimitTimeout), interval: .seconds(1) / RateLimiter.perSecond)
+        let last = await retry.result { (_) async throws(BastionError) -> (answer: ClientAnswer, endpoint: Endpoint) in
+            try await tryEndpoints(with: request, timeout: timeout, mayRepeat: mayRepeat)
+        } while: { result, _ in
+            if case .success(let sent) = result { sent.answer.status == ErrorCode.rateLimited.httpStatus } else { false }
         }
+        return try last.get()
     }
 
     private func tryEndpoints(
