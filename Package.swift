@@ -213,7 +213,8 @@ let package = Package(
             name: "PostgresTestKit", dependencies: ["ClusterModel", "CLibPQ", "CLinux"],
             path: "Tests/Support/PostgresTestKit", swiftSettings: strict),
         .target(
-            name: "AccessRulesKit", dependencies: ["AccessRules", "RaftCore"], path: "Tests/Support/AccessRulesKit", swiftSettings: strict),
+            name: "AccessRulesKit", dependencies: ["AccessRules", "ClusterModel", "RaftCore"],
+            path: "Tests/Support/AccessRulesKit", swiftSettings: strict),
         .target(name: "Stories", path: "Tests/Support/Stories", swiftSettings: strict),
         .target(name: "Waiting", path: "Tests/Support/Waiting", swiftSettings: strict),
         .target(

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// An address and a mask. PostgreSQL also accepts masks whose bits are not contiguous.
 package struct IPNetwork: Sendable, Hashable, Codable, CustomStringConvertible {
     /// Without the bits outside the mask.

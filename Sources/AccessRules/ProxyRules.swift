@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// The lines that let a member's proxy log in on behalf of any client that the operator's rules admit (decision 0054).
 ///
 /// The proxy applies the client's own rule and method. From a member's address the server must therefore ask for the weakest method

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// The sessions that a rule is for, whatever their address.
 struct RuleScope: Sendable, Hashable, Codable {
     enum Transport: CaseIterable { case plain, tls, gss }

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// The lines that keep a general rule such as `host all all all` from admitting the service roles. They follow the members' lines.
 ///
 /// The operator's rules go on applying to these roles at the addresses that are meant for them: those of a rule that names one of the

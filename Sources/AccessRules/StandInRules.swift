@@ -1,3 +1,4 @@
+import ClusterModel
 import Digests
 
 /// The lines that let PostgreSQL judge a client whose TLS passes through the proxies by that client's own rules (decision 0072).

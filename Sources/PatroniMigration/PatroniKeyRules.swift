@@ -105,7 +105,7 @@ struct PatroniKeyRules {
         case "listen":
             guard let place = PatroniAddress(key.text, defaultPort: 8008) else { return .unsupported("it is not HOST:PORT") }
             let host: String = place.hosts.first ?? "*"
-            let address: String = host == "localhost" ? "127.0.0.1" : IPAddress(host) == nil ? "0.0.0.0" : host
+            let address: String = host == "localhost" ? "127.0.0.1" : IPHost(unzoned: host) == nil ? "0.0.0.0" : host
             return .carried(
                 .plain("api.port", "\(place.port)"), .text("api.bind_address", address),
                 remark: address == "0.0.0.0" && place.specificHost != nil ? "a host name becomes all addresses" : nil)

@@ -5,11 +5,11 @@ import Testing
 
 @Suite struct ValueTests {
     @Test func `two spellings of an address are one address`() {
-        #expect(IPAddress("::1") == IPAddress("0:0:0:0:0:0:0:1"))
-        #expect(IPAddress("127.9.9.9")?.isLoopback == true)
-        #expect(IPAddress("::")?.isWildcard == true)
-        #expect(IPAddress("127.1") == nil)
-        #expect(IPAddress("fe80::1%eth0") == nil)
+        #expect(IPHost(unzoned: "::1") == IPHost(unzoned: "0:0:0:0:0:0:0:1"))
+        #expect(IPHost(unzoned: "127.9.9.9")?.isLoopback == true)
+        #expect(IPHost(unzoned: "::")?.isWildcard == true)
+        #expect(IPHost(unzoned: "127.1") == nil)
+        #expect(IPHost(unzoned: "fe80::1%eth0") == nil)
     }
 
     @Test func `digits where an address was meant are no host name in a file`() {

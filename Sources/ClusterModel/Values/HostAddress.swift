@@ -20,6 +20,12 @@ package struct HostAddress: Sendable, Hashable, CustomStringConvertible {
 
     package var description: String { text }
 
+    /// Digits where an address was meant, such as `10.0.1.300`: a file is refused for it before anybody waits for an answer.
+    package var isMistyped: Bool {
+        guard IPHost(text) == nil else { return false }
+        return text.contains(":") || text.split(separator: ".").last?.utf8.allSatisfy { (48...57).contains($0) } == true
+    }
+
     /// - Source: RFC 1123, section 2.1.
     private static func isHostName(_ text: String) -> Bool {
         text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in

@@ -27,7 +27,7 @@ extension NodeConfiguration {
         package var dataDirectory = "/var/lib/pgbastion/raft"
         package var bindPort: TCPPort = 8300
         /// Empty: where the node's address says that others look for it.
-        package var bindAddresses: [IPAddress] = []
+        package var bindAddresses: [IPHost] = []
         package var bootstrap = false
         /// An empty node asks `cluster.peers` to take it in.
         package var join = false

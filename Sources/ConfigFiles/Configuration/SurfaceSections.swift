@@ -7,7 +7,7 @@ extension NodeConfiguration {
         package var primaryPort: TCPPort = 5432
         package var replicaPort: TCPPort = 5433
         /// As `Raft.bindAddresses`, for clients.
-        package var bindAddresses: [IPAddress] = []
+        package var bindAddresses: [IPHost] = []
         package var drainTimeout = Duration.seconds(30)
         package var connectTimeout = Duration.seconds(5)
         /// About as long as Linux retransmits by default.
@@ -50,7 +50,7 @@ extension NodeConfiguration {
         package var renewInterval = Duration.seconds(3)
         package var follows = Follows.leader
 
-        package var address: IPAddress { network.address }
+        package var address: IPHost { network.address }
         /// Bits of the network; 32 or 128 when the file gives none.
         package var prefixLength: Int { network.prefixLength }
         package enum Follows: String, Sendable, Hashable, CaseIterable { case leader, primary }
@@ -58,7 +58,7 @@ extension NodeConfiguration {
 
     package struct API: Sendable, Hashable {
         package var port: TCPPort = 8080
-        package var bindAddresses: [IPAddress] = [.loopback]
+        package var bindAddresses: [IPHost] = [.loopback]
         /// nil when changes are open, which is allowed on loopback only (K11). From `auth_token` or `auth_token_file`.
         package var authToken: Secret?
         package var authTokenFile: String?
@@ -75,7 +75,7 @@ extension NodeConfiguration {
 
     package struct Metrics: Sendable, Hashable {
         package var port: TCPPort = 9090
-        package var bindAddresses: [IPAddress] = [.loopback]
+        package var bindAddresses: [IPHost] = [.loopback]
     }
 
     package struct Log: Sendable, Hashable {
@@ -221,7 +221,7 @@ extension ConfigurationKey {
 
 /// An address with the size of its network.
 struct NetworkAddress: Sendable, Hashable, CustomStringConvertible {
-    var address: IPAddress
+    var address: IPHost
     var prefixLength: Int
 
     var description: String { "\(address)/\(prefixLength)" }
@@ -231,7 +231,7 @@ extension ValueKind where Value == NetworkAddress {
     fileprivate static var network: ValueKind {
         ValueKind("an IP address, with or without /PREFIX", .ipAddress) { text, _ in
             let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            guard let address = IPAddress(parts[0]) else { return nil }
+            guard let address = IPHost(unzoned: parts[0]) else { return nil }
             let bits = address.isIPv6 ? 128 : 32
             guard parts.count == 2 else { return NetworkAddress(address: address, prefixLength: bits) }
             guard let prefix = Int(parts[1]), (1...bits).contains(prefix) else { return nil }

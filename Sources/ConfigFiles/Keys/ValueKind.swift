@@ -187,10 +187,10 @@ extension ValueKind where Value == NodeConfiguration.LogLevel {
     }
 }
 
-extension ValueKind where Value == [IPAddress] {
+extension ValueKind where Value == [IPHost] {
     /// At least one.
     static var addresses: ValueKind {
-        let list = ValueKind.list(of: "an IP address", .ipAddress) { IPAddress($0) }
+        let list = ValueKind.list(of: "an IP address", .ipAddress) { IPHost(unzoned: $0) }
         return ValueKind(expected: list.expected, form: list.form, isList: true) { reader in
             guard let values = list.read(reader) else { return nil }
             guard values.isEmpty else { return values }

@@ -4,7 +4,7 @@ import ClusterModel
 extension ConfigurationReader {
     func check(_ configuration: NodeConfiguration) {
         checkVersion(configuration.version)
-        if IPAddress(configuration.node.address.text)?.isWildcard == true {
+        if IPHost(configuration.node.address.text)?.isWildcard == true {
             collector.warning(
                 about: "node.address", "node.address \(configuration.node.address) is not reachable by the other nodes",
                 hint: "set the address that this machine has in their network")
@@ -119,7 +119,7 @@ extension ConfigurationReader {
 
     /// What is left over of the virtual address is removed at the start: a node's own address must not be taken for it.
     private func checkVirtualAddress(_ configuration: NodeConfiguration) {
-        guard let vip = configuration.vip, IPAddress(configuration.node.address.text) == vip.address else { return }
+        guard let vip = configuration.vip, IPHost(configuration.node.address.text) == vip.address else { return }
         collector.error(
             about: "vip.address", "vip.address is this node's own address", hint: "choose an address that no machine has")
     }
@@ -130,7 +130,7 @@ extension ConfigurationReader {
     private struct Listener {
         let key: String
         let port: TCPPort
-        var addresses: [IPAddress] = []
+        var addresses: [IPHost] = []
 
         func overlaps(_ other: Listener) -> Bool {
             guard port == other.port else { return false }
@@ -153,7 +153,7 @@ extension ConfigurationReader {
             let isFromDSN = postgresql.portOrigin == .connectDSN
             let key = isFromDSN ? "postgresql.connect_dsn" : "postgresql.port"
             // A name or "*" may stand for any address.
-            let addresses: [IPAddress] = postgresql.listenAddresses.compactMap { IPAddress($0) }
+            let addresses: [IPHost] = postgresql.listenAddresses.compactMap { IPHost(unzoned: $0) }
             let areKnown: Bool = addresses.count == postgresql.listenAddresses.count
             listeners.append(Listener(key: key, port: postgresql.port, addresses: areKnown ? addresses : []))
         }
@@ -171,14 +171,14 @@ extension ConfigurationReader {
     /// Addresses that were chosen must be those at which somebody looks for the node.
     private func checkChosenAddresses(_ configuration: NodeConfiguration) {
         let raft = configuration.raft.bindAddresses
-        if let own = IPAddress(configuration.node.address.text), !raft.isEmpty, !raft.contains(where: { $0 == own || $0.isWildcard }) {
+        if let own = IPHost(configuration.node.address.text), !raft.isEmpty, !raft.contains(where: { $0 == own || $0.isWildcard }) {
             collector.warning(
                 about: "raft.bind_address", "members look for this node at \(own), which raft.bind_address does not name",
                 hint: "add it, unless something forwards it")
         }
         let listened: [String] = configuration.postgresql?.listenAddresses ?? []
-        let server: [IPAddress?] = listened.map { IPAddress($0 == "localhost" ? "::1" : $0) }
-        if let own = IPAddress(configuration.node.address.text), !own.isLoopback, !server.isEmpty,
+        let server: [IPHost?] = listened.map { IPHost(unzoned: $0 == "localhost" ? "::1" : $0) }
+        if let own = IPHost(configuration.node.address.text), !own.isLoopback, !server.isEmpty,
             !server.contains(where: { $0 == nil || $0 == own || $0?.isWildcard == true })
         {
             collector.warning(

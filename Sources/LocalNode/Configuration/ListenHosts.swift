@@ -1,4 +1,5 @@
-import Glibc
+import ClusterModel
+import Host
 
 /// Where members and clients find a node, from the address it is reached by.
 enum ListenHosts {
@@ -16,16 +17,6 @@ enum ListenHosts {
 
     /// False where IPv6 is switched off.
     private static func hasIPv6(_ address: String) -> Bool {
-        let handle = socket(AF_INET6, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
-        guard handle >= 0 else { return false }
-        defer { close(handle) }
-        var wanted = sockaddr_in6()
-        wanted.sin6_family = sa_family_t(AF_INET6)
-        guard inet_pton(AF_INET6, address, &wanted.sin6_addr) == 1 else { return false }
-        return withUnsafePointer(to: &wanted) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(handle, $0, socklen_t(MemoryLayout<sockaddr_in6>.size)) == 0
-            }
-        }
+        IPHost(address).map { IPSocketAddress(host: $0, port: 0).probeBind() == nil } ?? false
     }
 }

@@ -22,14 +22,7 @@ package enum OwnPlace {
 
     /// Whether an address or host name refers to this machine.
     package static func isLocal(_ host: String) -> Bool {
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(host, nil, nil, &found) == 0, let found else { return false }
-        defer { freeaddrinfo(found) }
-        return sequence(first: found.pointee) { $0.ai_next?.pointee }.contains { entry in
-            var buffer = [CChar](repeating: 0, count: 128)
-            return getnameinfo(entry.ai_addr, entry.ai_addrlen, &buffer, socklen_t(buffer.count), nil, 0, NI_NUMERICHOST) == 0
-                && (ListenHosts.isLoopback(text(buffer)) || own().contains(text(buffer)))
-        }
+        IPSocketAddress.resolve(host).compactMap(\.host).contains { $0.isLoopback || own().contains($0.description) }
     }
 
     /// The address from which `member` is reached; without one the only address there is.

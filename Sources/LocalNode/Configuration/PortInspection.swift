@@ -56,30 +56,13 @@ package struct PortInspection {
     /// Tries to bind, as the daemon would.
     private func look(_ key: String, _ host: String, _ port: Int) -> PortFacts {
         var facts = PortFacts(key: key, host: host, port: port, state: .unknown)
-        var hints = addrinfo()
-        hints.ai_flags = AI_PASSIVE | AI_NUMERICHOST
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(host, "\(port)", &hints, &found) == 0, let found else {
+        guard let address = IPHost(host) else {
             facts.reason = "\(host) is not an address of this machine"
             return facts
         }
-        defer { freeaddrinfo(found) }
-        let descriptor = socket(found.pointee.ai_family, found.pointee.ai_socktype, 0)
-        guard descriptor >= 0 else {
-            facts.reason = SystemError.last.text
-            return facts
-        }
-        defer { close(descriptor) }
-        // As a server does: a connection that lingers from before does not count.
-        var one: Int32 = 1
-        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &one, socklen_t(MemoryLayout<Int32>.size))
-        guard bind(descriptor, found.pointee.ai_addr, found.pointee.ai_addrlen) == 0, listen(descriptor, 1) == 0 else {
-            facts.state = errno == EADDRINUSE ? .taken : .unknown
-            facts.reason = "\(host):\(port): \(SystemError.last.text)"
-            return facts
-        }
-        facts.state = .free
+        let error = IPSocketAddress(host: address, port: port).probeBind()
+        facts.state = error == nil ? .free : error?.number == EADDRINUSE ? .taken : .unknown
+        facts.reason = error.map { "\(host):\(port): \($0.text)" }
         return facts
     }
 }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Whether anybody accepts connections at an address. Knows nothing of the members' protocol, on purpose.
 package enum ListenerCheck {
@@ -36,15 +37,10 @@ package enum ListenerCheck {
     }
 
     private static func begin(_ address: MemberProbe.Address) -> Attempt {
-        var hints = addrinfo()
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(address.host, "\(address.port)", &hints, &found) == 0, let found else { return .refused }
-        defer { freeaddrinfo(found) }
-        let kind = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
-        let descriptor = socket(found.pointee.ai_family, kind, 0)
+        guard let target = IPSocketAddress.resolve(address.host, port: address.port).first else { return .refused }
+        let descriptor = target.makeSocket()
         guard descriptor >= 0 else { return .refused }
-        if connect(descriptor, found.pointee.ai_addr, found.pointee.ai_addrlen) == 0 {
+        if target.withPointer({ connect(descriptor, $0, $1) }) == 0 {
             close(descriptor)
             return .connected
         }

@@ -164,7 +164,7 @@ extension NodeConfiguration {
     }
 
     /// It blocks if `node.address` is a host name.
-    var ownAddress: IPHost? { IPHost(node.address.text) ?? Resolver.addresses(of: node.address.text).first }
+    var ownAddress: IPHost? { IPSocketAddress.resolve(node.address.text).first?.host }
 
     private var proxyIdentity: TLSContext.Identity? {
         guard let certificate = proxy.certificateFile, let key = proxy.keyFile else { return nil }

@@ -1,6 +1,7 @@
 import ClusterModel
 import ConfigFiles
 import Glibc
+import Host
 import LocalNode
 import PostgresControl
 import ProxyServer
@@ -39,17 +40,6 @@ package struct ProxyPortCheck {
 
     /// Only numeric addresses are tried; whatever else is wrong with an address, the proxy says itself.
     private func isInUse(_ host: String, _ port: Int) -> Bool {
-        var hints = addrinfo()
-        hints.ai_flags = AI_NUMERICHOST | AI_PASSIVE
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(host, "\(port)", &hints, &found) == 0, let address = found else { return false }
-        defer { freeaddrinfo(found) }
-        let handle = socket(address.pointee.ai_family, address.pointee.ai_socktype | Int32(SOCK_CLOEXEC.rawValue), 0)
-        guard handle >= 0 else { return false }
-        defer { close(handle) }
-        var yes: Int32 = 1
-        setsockopt(handle, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-        return bind(handle, address.pointee.ai_addr, address.pointee.ai_addrlen) != 0 && errno == EADDRINUSE
+        IPHost(host).flatMap { IPSocketAddress(host: $0, port: port).probeBind() }?.number == EADDRINUSE
     }
 }

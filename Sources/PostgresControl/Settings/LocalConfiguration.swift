@@ -124,11 +124,7 @@ struct LocalConfiguration: Sendable {
 
     /// A bare address is a network of one host; a name stays a name.
     static func network(_ address: String) -> String {
-        if address.contains("/") { return address }
-        var four = in_addr()
-        if inet_pton(AF_INET, address, &four) == 1 { return address + "/32" }
-        var six = in6_addr()
-        return inet_pton(AF_INET6, address, &six) == 1 ? address + "/128" : address
+        IPHost(unzoned: address) == nil ? address : address + (address.contains(":") ? "/128" : "/32")
     }
 
     /// Quoted, so that a role called `all` or one with a space means itself.

@@ -1,6 +1,7 @@
-import AccessRules
 import CLinux
+import ClusterModel
 import Glibc
+import Host
 
 /// An IP address with a port, and its form for the kernel.
 package struct Endpoint: Sendable, Hashable, Codable {
@@ -13,9 +14,7 @@ package struct Endpoint: Sendable, Hashable, Codable {
     }
 
     init?(_ address: UnsafeRawPointer) {
-        let isIPv4: Bool = address.loadUnaligned(as: sa_family_t.self) == AF_INET
-        let bytes: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: address + (isIPv4 ? 4 : 8), count: isIPv4 ? 4 : 16)
-        guard let host = IPHost(bytes: Array(bytes)) else { return nil }
+        guard let host = IPHost(socketAddress: address) else { return nil }
         self.init(host: host, port: Int(UInt16(bigEndian: address.loadUnaligned(fromByteOffset: 2, as: UInt16.self))))
     }
 
@@ -30,30 +29,13 @@ package struct Endpoint: Sendable, Hashable, Codable {
         self = found
     }
 
-    var isIPv4: Bool { host.bytes.count == 4 }
-    var isWildcard: Bool { host.bytes.allSatisfy { $0 == 0 } }
-
-    /// A non-blocking socket of this address family; negative with `errno` set if there is none.
-    func makeSocket(type: __socket_type = SOCK_STREAM) -> Int32 {
-        socket(isIPv4 ? AF_INET : AF_INET6, Int32(type.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    }
-
-    func withSocketAddress<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
-        var storage: sockaddr_storage = sockaddr_storage()
-        withUnsafeMutableBytes(of: &storage) { bytes in
-            bytes.storeBytes(of: sa_family_t(isIPv4 ? AF_INET : AF_INET6), as: sa_family_t.self)
-            bytes.storeBytes(of: UInt16(truncatingIfNeeded: port).bigEndian, toByteOffset: 2, as: UInt16.self)
-            UnsafeMutableRawBufferPointer(rebasing: bytes[(isIPv4 ? 4 : 8)...]).copyBytes(from: host.bytes)
-        }
-        let length: socklen_t = socklen_t(isIPv4 ? MemoryLayout<sockaddr_in>.size : MemoryLayout<sockaddr_in6>.size)
-        return withUnsafePointer(to: &storage) { $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) } }
-    }
+    var socketAddress: IPSocketAddress { IPSocketAddress(host: host, port: port) }
 
     /// The address from which this machine reaches the endpoint. Connecting a UDP socket sends nothing.
     var sourceAddress: IPHost? {
-        let descriptor: Int32 = makeSocket(type: SOCK_DGRAM)
+        let descriptor: Int32 = socketAddress.makeSocket(type: SOCK_DGRAM)
         guard descriptor >= 0 else { return nil }
         defer { close(descriptor) }
-        return withSocketAddress({ connect(descriptor, $0, $1) }) == 0 ? Endpoint(boundTo: descriptor)?.host : nil
+        return socketAddress.withPointer({ connect(descriptor, $0, $1) }) == 0 ? Endpoint(boundTo: descriptor)?.host : nil
     }
 }

@@ -1,4 +1,3 @@
-import AccessRules
 import ClusterModel
 import Glibc
 import Host
@@ -49,15 +48,15 @@ package struct Listener: Sendable {
     private static var lastError: String { SystemError.last.text }
 
     private static func listen(on endpoint: Endpoint) -> Int32? {
-        let descriptor: Int32 = endpoint.makeSocket()
+        let descriptor: Int32 = endpoint.socketAddress.makeSocket()
         guard descriptor >= 0 else { return nil }
         SocketOptions.set(descriptor, level: SOL_SOCKET, name: SO_REUSEADDR, to: 1)
         // "::" must not take the IPv4 port from "0.0.0.0".
-        if !endpoint.isIPv4 { SocketOptions.set(descriptor, level: IPPROTO_IPV6, name: IPV6_V6ONLY, to: 1) }
+        if endpoint.host.isIPv6 { SocketOptions.set(descriptor, level: IPPROTO_IPV6, name: IPV6_V6ONLY, to: 1) }
         // Accepted sockets inherit these, which saves system calls for each client.
         SocketOptions.disableNagle(descriptor)
         SocketOptions.set(descriptor, level: SOL_SOCKET, name: SO_KEEPALIVE, to: 1)
-        if endpoint.withSocketAddress({ bind(descriptor, $0, $1) }) == 0, Glibc.listen(descriptor, 4_096) == 0 { return descriptor }
+        if endpoint.socketAddress.withPointer({ bind(descriptor, $0, $1) }) == 0, Glibc.listen(descriptor, 4_096) == 0 { return descriptor }
         close(descriptor)
         return nil
     }
@@ -65,6 +64,6 @@ package struct Listener: Sendable {
     /// PX8: whether a connection to `server` would arrive at this socket.
     func accepts(_ server: Endpoint) -> Bool {
         guard server.port == endpoint.port else { return false }
-        return server.host == endpoint.host || (endpoint.isWildcard && (server.host.isLoopback || server.sourceAddress == server.host))
+        return server.host == endpoint.host || (endpoint.host.isWildcard && (server.host.isLoopback || server.sourceAddress == server.host))
     }
 }

@@ -1,8 +1,8 @@
-import AccessRules
 import CLinux
 import ClusterModel
 import Dispatch
 import Glibc
+import Host
 import Synchronization
 
 /// Looks up names off the event loops.
@@ -35,7 +35,8 @@ package final class Resolver: Sendable {
         }
         let reply: @Sendable ([Endpoint]) -> Void = loop.callback(then)
         DispatchQueue.global().async {
-            let endpoints: [Endpoint] = Resolver.addresses(of: backend.host).map { Endpoint(host: $0, port: backend.port) }
+            let hosts: [IPHost] = IPSocketAddress.resolve(backend.host).compactMap(\.host)
+            let endpoints: [Endpoint] = hosts.map { Endpoint(host: $0, port: backend.port) }
             self.cache.withLock { $0[backend] = Entry(endpoints: endpoints, expiresAt: .now + Resolver.cacheTime) }
             reply(endpoints)
         }
@@ -46,19 +47,9 @@ package final class Resolver: Sendable {
         let reply: @Sendable (String) -> Void = loop.callback(then)
         DispatchQueue.global().async {
             var buffer: [CChar] = [CChar](repeating: 0, count: 1025)
-            let status: Int32 = Endpoint(host: host, port: 0).withSocketAddress { getnameinfo($0, $1, &buffer, 1025, nil, 0, NI_NAMEREQD) }
+            let status: Int32 = IPSocketAddress(host: host, port: 0).withPointer { getnameinfo($0, $1, &buffer, 1025, nil, 0, NI_NAMEREQD) }
             let name: String = String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-            reply(status == 0 && Resolver.addresses(of: name).contains(host) ? name : "")
+            reply(status == 0 && IPSocketAddress.resolve(name).contains { $0.host == host } ? name : "")
         }
-    }
-
-    /// It blocks.
-    package static func addresses(of name: String) -> [IPHost] {
-        var hints: addrinfo = addrinfo()
-        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
-        var found: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(name, nil, &hints, &found) == 0, let first = found else { return [] }
-        defer { freeaddrinfo(first) }
-        return sequence(first: first) { $0.pointee.ai_next }.compactMap { Endpoint($0.pointee.ai_addr)?.host }
     }
 }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import Host
 
 /// Socket options of both sides of a session (PX7). A socket that refuses one is broken, which its next read or write shows.
 enum SocketOptions {
@@ -29,7 +30,7 @@ enum SocketOptions {
     ///
     /// A listener outlives proxy processes, and the kernel has no value that restores a default, so defaults are read from a new socket.
     static func setClientTimeouts(_ timeouts: TCPTimeouts, on listener: Listener) {
-        let unchanged = listener.endpoint.makeSocket()
+        let unchanged = listener.endpoint.socketAddress.makeSocket()
         defer { close(unchanged) }
         let options = [
             TCP_KEEPIDLE: timeouts.keepaliveIdleSeconds, TCP_KEEPINTVL: timeouts.keepaliveIntervalSeconds,

@@ -1,4 +1,4 @@
-import AccessRules
+import ClusterModel
 import NIOCore
 
 /// The header by which a load balancer names the real client (PX12).

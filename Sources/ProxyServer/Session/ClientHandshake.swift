@@ -1,4 +1,4 @@
-import AccessRules
+import ClusterModel
 import NIOCore
 import Secrecy
 

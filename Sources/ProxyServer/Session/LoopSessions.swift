@@ -1,4 +1,3 @@
-import AccessRules
 import ClusterModel
 import Glibc
 import Synchronization

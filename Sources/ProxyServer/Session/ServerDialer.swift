@@ -1,5 +1,6 @@
-import AccessRules
+import ClusterModel
 import Glibc
+import Host
 import NIOCore
 import Secrecy
 
@@ -100,11 +101,11 @@ final class ServerDialer {
 extension Connection {
     /// Begins to connect; what is written meanwhile waits in the backlog. nil if that has failed already.
     convenience init?(to endpoint: Endpoint, from source: IPHost? = nil, loop: ProxyLoop) {
-        let descriptor: Int32 = endpoint.makeSocket()
+        let descriptor: Int32 = endpoint.socketAddress.makeSocket()
         guard descriptor >= 0 else { return nil }
         SocketOptions.disableNagle(descriptor)
-        let isBound: Bool = source.map { Endpoint(host: $0, port: 0).withSocketAddress { bind(descriptor, $0, $1) == 0 } } ?? true
-        guard isBound, endpoint.withSocketAddress({ connect(descriptor, $0, $1) == 0 || errno == EINPROGRESS }) else {
+        let isBound: Bool = source.map { IPSocketAddress(host: $0, port: 0).withPointer { bind(descriptor, $0, $1) == 0 } } ?? true
+        guard isBound, endpoint.socketAddress.withPointer({ connect(descriptor, $0, $1) == 0 || errno == EINPROGRESS }) else {
             Glibc.close(descriptor)
             return nil
         }

@@ -42,7 +42,7 @@ final class Tunnel {
         let policy: SessionPolicy = host.board.policy
         guard let access = policy.settings.localNode.flatMap({ policy.servers[$0] }), let key = access.tunnel?.key,
             let request = TunnelRequest(body: body, key: key), let standIn = access.standIn(for: request.client),
-            let address = request.server.isIPv4 ? request.server.host : IPHost("127.0.0.1"),
+            let address = request.server.host.isIPv6 ? IPHost("127.0.0.1") : request.server.host,
             let server = Connection(to: Endpoint(host: address, port: request.server.port), from: standIn, loop: host.loop)
         else { return nil }
         self.server = server

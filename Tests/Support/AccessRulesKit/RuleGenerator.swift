@@ -1,4 +1,5 @@
 import AccessRules
+import ClusterModel
 import RaftCore
 
 /// Draws `pg_hba.conf` files and logins from a small vocabulary, so that rules overlap often.

@@ -1,43 +1,44 @@
 /// An IPv4 or IPv6 address. An IPv4-mapped IPv6 address is its IPv4 address.
-package struct IPHost: Sendable, Hashable, Codable, CustomStringConvertible {
+package struct IPHost: Sendable, Hashable, TextCoded {
+    package static let kindOfText: String = "an IP address"
+    package static let loopback: IPHost = IPHost(exactly: [127, 0, 0, 1])
     /// 4 or 16, in network order.
     package let bytes: [UInt8]
 
-    static let mappedPrefix: [UInt8] = [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF]
+    package static let mappedPrefix: [UInt8] = [UInt8](repeating: 0, count: 10) + [0xFF, 0xFF]
 
     package init?(bytes: [UInt8]) {
         guard bytes.count == 4 || bytes.count == 16 else { return nil }
-        self.bytes = bytes.count == 16 && bytes.starts(with: IPHost.mappedPrefix) ? Array(bytes.suffix(4)) : bytes
+        self.init(exactly: bytes.count == 16 && bytes.starts(with: IPHost.mappedPrefix) ? Array(bytes.suffix(4)) : bytes)
     }
+
+    private init(exactly bytes: [UInt8]) { self.bytes = bytes }
 
     package init?(_ text: String) {
         guard let bytes = AddressText.bytes(of: text[...]) else { return nil }
         self.init(bytes: bytes)
     }
 
+    /// Refuses a zone instead of dropping it.
+    package init?(unzoned text: String) {
+        guard !text.contains("%") else { return nil }
+        self.init(text)
+    }
+
+    package var isIPv6: Bool { bytes.count == 16 }
+    /// `0.0.0.0` or `::`: every address of the machine.
+    package var isWildcard: Bool { bytes.allSatisfy { $0 == 0 } }
     package var isLoopback: Bool { bytes.count == 4 ? bytes[0] == 127 : bytes[15] == 1 && bytes[..<15].allSatisfy { $0 == 0 } }
     package var description: String { AddressText.text(of: bytes) }
-
-    package init(from decoder: any Decoder) throws {
-        guard let host = IPHost(try decoder.singleValueContainer().decode(String.self)) else {
-            throw DecodingError.dataCorrupted(.init(codingPath: decoder.codingPath, debugDescription: "not an IP address"))
-        }
-        self = host
-    }
-
-    package func encode(to encoder: any Encoder) throws {
-        var container: any SingleValueEncodingContainer = encoder.singleValueContainer()
-        try container.encode(description)
-    }
 }
 
 /// Addresses and their text.
-enum AddressText {
+package enum AddressText {
     /// Dotted decimal, or IPv6 with an optional zone, which is dropped.
-    static func bytes(of text: Substring) -> [UInt8]? { text.contains(":") ? version6(text.prefix { $0 != "%" }) : version4(text) }
+    package static func bytes(of text: Substring) -> [UInt8]? { text.contains(":") ? version6(text.prefix { $0 != "%" }) : version4(text) }
 
     /// PostgreSQL reads addresses with `getaddrinfo`, which also takes the forms of `inet_aton`: `10.1`, `010.0.0.1`, `0x7f000001`.
-    static func lenientBytes(of text: Substring) -> [UInt8]? {
+    package static func lenientBytes(of text: Substring) -> [UInt8]? {
         guard !text.contains(":") else { return bytes(of: text) }
         let parts: [Substring] = text.split(separator: ".", omittingEmptySubsequences: false)
         let numbers: [UInt32] = parts.compactMap { part in
@@ -52,7 +53,7 @@ enum AddressText {
     }
 
     /// Digits only: no sign.
-    static func number(_ text: Substring, radix: Int) -> UInt32? {
+    package static func number(_ text: Substring, radix: Int) -> UInt32? {
         text.first == "+" || text.first == "-" ? nil : UInt32(text, radix: radix)
     }
 
@@ -85,7 +86,7 @@ enum AddressText {
     }
 
     /// - Source: RFC 5952.
-    static func text(of bytes: [UInt8]) -> String {
+    package static func text(of bytes: [UInt8]) -> String {
         guard bytes.count == 16 else { return bytes.map { String($0) }.joined(separator: ".") }
         let groups: [String] = stride(from: 0, to: 16, by: 2).map { String(Int(bytes[$0]) << 8 | Int(bytes[$0 + 1]), radix: 16) }
         let runs: [Range<Int>] = groups.indices.map { $0..<$0 + groups[$0...].prefix { $0 == "0" }.count }
