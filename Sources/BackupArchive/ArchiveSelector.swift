@@ -4,7 +4,7 @@ import ClusterModel
 package enum ArchiveSelector: Sendable {
     /// The newest good archive (R4), optionally as of a time. Reserved series do not count: a safety backup made before a restore
     /// holds what the restore replaced.
-    case newest(until: ArchiveTime?)
+    case newest(until: WallTime?)
     /// An id or a file name.
     case named(String)
 

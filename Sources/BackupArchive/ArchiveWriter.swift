@@ -17,7 +17,7 @@ package enum ArchiveWriter {
 
     /// - Parameter members: Paths in the archive, at most 100 bytes each, and what is in them.
     static func write(
-        _ members: [(path: String, body: [UInt8])], time: ArchiveTime, to sink: @escaping ArchiveSink
+        _ members: [(path: String, body: [UInt8])], time: WallTime, to sink: @escaping ArchiveSink
     ) throws(BastionError) {
         guard let archive = archive_write_new() else { throw LibArchive.noMemory }
         defer { archive_write_free(archive) }
@@ -63,7 +63,7 @@ package enum ArchiveWriter {
     }
 
     private static func add(
-        _ path: String, _ body: [UInt8], _ time: ArchiveTime, _ archive: OpaquePointer
+        _ path: String, _ body: [UInt8], _ time: WallTime, _ archive: OpaquePointer
     ) throws(BastionError) {
         guard let entry = archive_entry_new() else { throw LibArchive.noMemory }
         defer { archive_entry_free(entry) }

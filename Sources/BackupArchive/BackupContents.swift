@@ -6,7 +6,7 @@ package struct BackupContents: Sendable {
     package var previousID: String?
     package var series = "default"
     package var labels: [String: String] = [:]
-    package var createdAt: ArchiveTime
+    package var createdAt: WallTime
     package var tool: BackupManifest.Tool
     package var cluster: BackupManifest.Cluster
     package var source: BackupManifest.Source
@@ -27,7 +27,7 @@ package struct BackupContents: Sendable {
     package var runbooks: [String: [UInt8]] = [:]
 
     package init(
-        createdAt: ArchiveTime, tool: BackupManifest.Tool, cluster: BackupManifest.Cluster, source: BackupManifest.Source,
+        createdAt: WallTime, tool: BackupManifest.Tool, cluster: BackupManifest.Cluster, source: BackupManifest.Source,
         raft: BackupManifest.Raft, stateFacts: BackupManifest.StateFacts, postgres: BackupManifest.Postgres, state: [UInt8],
         membership: [UInt8], facts: [UInt8], runs: [UInt8]
     ) {

@@ -95,7 +95,7 @@ extension BackupManifest {
     }
 
     /// `<YYYYMMDDTHHMMSSZ>-e<epoch>-i<index>-<hash8>`
-    static func id(createdAt: ArchiveTime, epoch: Int64, index: Int64, files: [File]) throws(BastionError) -> String {
+    static func id(createdAt: WallTime, epoch: Int64, index: Int64, files: [File]) throws(BastionError) -> String {
         let hash = SHA256.hex(try CanonicalJSON.encode(files)).prefix(8)
         return "\(createdAt.compact)-e\(epoch)-i\(index)-\(hash)"
     }

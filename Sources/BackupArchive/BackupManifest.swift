@@ -16,7 +16,7 @@ package struct BackupManifest: Codable, Sendable, Hashable {
     @Nullable package var previousID: String?
     package var series: String
     package var labels: [String: String]
-    package var createdAt: ArchiveTime
+    package var createdAt: WallTime
     package var tool: Tool
     package var cluster: Cluster
     package var source: Source

@@ -22,7 +22,7 @@ extension BackupRepository {
     ///   - write: Hands the archive, piece by piece, to the sink it is given.
     /// - Throws: `.io`, `.integrity`, or what `write` throws; nothing is left behind then.
     package func create(
-        named name: String, holding lock: borrowing Lock, now: ArchiveTime, write: (@escaping ArchiveSink) throws(BastionError) -> Void
+        named name: String, holding lock: borrowing Lock, now: WallTime, write: (@escaping ArchiveSink) throws(BastionError) -> Void
     ) throws(BastionError) -> Created {
         var notes = try preflight(now)
         passed(.preflight)
@@ -46,7 +46,7 @@ extension BackupRepository {
 
     /// Stores an archive that was verified before it was encrypted. What was written is compared with the summary's checksum.
     package func store(
-        encrypted file: ArchiveFile, summary: ArchiveSummary, holding lock: borrowing Lock, now: ArchiveTime
+        encrypted file: ArchiveFile, summary: ArchiveSummary, holding lock: borrowing Lock, now: WallTime
     ) throws(BastionError) -> Created {
         let notes = try preflight(now)
         let name = summary.manifest.archiveName + ArchiveName.encryptedSuffix
@@ -93,7 +93,7 @@ extension BackupRepository {
     }
 
     /// Removes partials older than a day and deals with archives that a crash left without a sidecar.
-    private func preflight(_ now: ArchiveTime) throws(BastionError) -> [String] {
+    private func preflight(_ now: WallTime) throws(BastionError) -> [String] {
         guard let status = FileStatus(ofEntry: directory), status.kind == .directory else {
             throw DurableFiles.failure("could not use directory", directory)
         }

@@ -14,7 +14,7 @@ extension BackupRepository {
 
     /// R15, R16: decides about one group and, unless `dryRun`, carries it out.
     package func prune(
-        _ policy: RetentionPolicy, clusterID: String, series: String, holding lock: borrowing Lock, now: ArchiveTime, dryRun: Bool
+        _ policy: RetentionPolicy, clusterID: String, series: String, holding lock: borrowing Lock, now: WallTime, dryRun: Bool
     ) throws(BastionError) -> Pruned {
         let entries = try list()
         let plan = try policy.plan(for: entries.compactMap(\.retained), clusterID: clusterID, series: series, now: now)
@@ -67,14 +67,14 @@ extension BackupRepository {
     }
 
     package struct Pin: Encodable, Sendable {
-        package var at: ArchiveTime
+        package var at: WallTime
         package var by: String
         package var note: String
-        package init(at: ArchiveTime, by: String, note: String) { (self.at, self.by, self.note) = (at, by, note) }
+        package init(at: WallTime, by: String, note: String) { (self.at, self.by, self.note) = (at, by, note) }
     }
 
     /// R10: `backup keep`.
-    package func keep(_ name: String, by: String, note: String, holding lock: borrowing Lock, now: ArchiveTime) throws(BastionError) {
+    package func keep(_ name: String, by: String, note: String, holding lock: borrowing Lock, now: WallTime) throws(BastionError) {
         _ = try ArchiveFile(path: path(name))
         let pin = try CanonicalJSON.encode(Pin(at: now, by: by, note: note))
         try DurableFiles.replace(pin, at: path(name + ".keep"))

@@ -20,10 +20,10 @@ package struct FileBundle {
     }
 
     package var folder: String
-    package var createdAt: ArchiveTime
+    package var createdAt: WallTime
     package var members: [Member]
 
-    package init(folder: String, createdAt: ArchiveTime, members: [Member]) {
+    package init(folder: String, createdAt: WallTime, members: [Member]) {
         self.folder = folder
         self.createdAt = createdAt
         self.members = members

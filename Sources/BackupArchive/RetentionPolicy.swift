@@ -24,12 +24,12 @@ package struct RetentionPolicy: Sendable, Hashable {
         package var series: String
         package var epoch: Int64
         package var index: Int64
-        package var createdAt: ArchiveTime
+        package var createdAt: WallTime
         package var isGood: Bool
         package var isPinned: Bool
 
         package init(
-            name: String, clusterID: String, series: String, epoch: Int64, index: Int64, createdAt: ArchiveTime,
+            name: String, clusterID: String, series: String, epoch: Int64, index: Int64, createdAt: WallTime,
             isGood: Bool = true, isPinned: Bool = false
         ) {
             self.name = name
@@ -67,7 +67,7 @@ package struct RetentionPolicy: Sendable, Hashable {
     /// - Returns: One decision for each archive, in the order given.
     /// - Throws: `.invalidConfiguration` when nothing would be kept (R14) or a number is negative.
     package func plan(
-        for archives: [Archive], clusterID: String, series: String, now: ArchiveTime
+        for archives: [Archive], clusterID: String, series: String, now: WallTime
     ) throws(BastionError) -> Plan {
         try validate()
         var warnings: [String] = []
@@ -112,7 +112,7 @@ package struct RetentionPolicy: Sendable, Hashable {
     }
 
     /// R13: later than now allows, or later than an archive with a higher epoch and index.
-    private func isMisdated(_ archive: Archive, in group: [Archive], _ now: ArchiveTime) -> Bool {
+    private func isMisdated(_ archive: Archive, in group: [Archive], _ now: WallTime) -> Bool {
         archive.createdAt.seconds > now.seconds + RetentionPolicy.clockTolerance
             || group.contains { other in
                 (other.epoch, other.index) > (archive.epoch, archive.index) && other.createdAt < archive.createdAt
@@ -124,7 +124,7 @@ package struct RetentionPolicy: Sendable, Hashable {
         guard let newest = archives.first else { return [:] }
         var reasons: [String: [String]] = [:]
         for archive in archives.prefix(keepLast) { reasons[archive.name, default: []].append("R5: keep_last") }
-        let spans: [(String, Int, (ArchiveTime) -> String)] = [
+        let spans: [(String, Int, (WallTime) -> String)] = [
             ("keep_hourly", keepHourly, { String($0.description.prefix(13)) }),
             ("keep_daily", keepDaily, { String($0.description.prefix(10)) }),
             // 1970-01-01 was a Thursday; ISO weeks begin on Monday.
@@ -145,7 +145,7 @@ package struct RetentionPolicy: Sendable, Hashable {
         return reasons
     }
 
-    private func isYoungReserved(_ archive: Archive, _ now: ArchiveTime) -> Bool {
+    private func isYoungReserved(_ archive: Archive, _ now: WallTime) -> Bool {
         RetentionPolicy.reservedSeries.contains(archive.series)
             && archive.createdAt.seconds > now.seconds - RetentionPolicy.reservedSeconds
     }

@@ -150,8 +150,8 @@ package struct ArchiveLookup: Sendable {
 
     private static func selector(for word: String) throws(BastionError) -> ArchiveSelector {
         guard word.hasPrefix("@") else { return ["latest", "latest-verified"].contains(word) ? .newest(until: nil) : .named(word) }
-        let milliseconds = try TimeArgument.milliseconds(String(word.dropFirst()), now: ArchiveTime.now.description, field: "archive")
-        return .newest(until: ArchiveTime(seconds: milliseconds / 1_000))
+        let milliseconds = try TimeArgument.milliseconds(String(word.dropFirst()), now: WallTime.now.description, field: "archive")
+        return .newest(until: WallTime(seconds: milliseconds / 1_000))
     }
 
     /// Only used to point out a newer archive, so an unreadable directory is no error.

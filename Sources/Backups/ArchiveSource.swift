@@ -46,7 +46,7 @@ package struct ArchiveSource {
 
     /// - Parameter digests: What the voters said; the archive's own digest is compared with it.
     package func contents(
-        agreement: (_ sha256: String) -> Agreement = { _ in Agreement() }, now: ArchiveTime
+        agreement: (_ sha256: String) -> Agreement = { _ in Agreement() }, now: WallTime
     ) throws(BastionError) -> BackupContents {
         guard let cluster = state.cluster else {
             throw BastionError(.preconditionFailed, "there is no cluster whose state could be stored", hint: "`pgbastion status`")
@@ -61,7 +61,7 @@ package struct ArchiveSource {
         // Voters report the digest of the state they hold, secrets included.
         let agreed = agreement(archived.originalSHA256)
         var contents = BackupContents(
-            createdAt: request.createdAt.map { ArchiveTime(seconds: $0) } ?? now,
+            createdAt: WallTime(seconds: request.createdAt ?? now.seconds),
             tool: .init(version: BuildInformation.version, commit: BuildInformation.commit),
             cluster: .init(
                 id: cluster.id.description, name: cluster.name, epoch: Int64(cluster.epoch), parentID: cluster.parentID?.description),
@@ -188,8 +188,4 @@ package struct ArchiveSource {
             if hasSecrets { contents.redacted.append(.init(.runbook, name: name)) }
         }
     }
-}
-
-extension ArchiveTime {
-    package static var now: ArchiveTime { ArchiveTime(seconds: wallClockMilliseconds() / 1_000) }
 }

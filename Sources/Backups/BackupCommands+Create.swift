@@ -3,6 +3,7 @@ import ClusterModel
 import ConfigFiles
 import FoundationEssentials
 import Glibc
+import Host
 import LocalNode
 import Operations
 
@@ -230,7 +231,7 @@ struct BackupRun {
 
     /// Names count seconds: a second archive of the same state in the same second would need the name of the first.
     private func waitForNextSecond(_ entries: [BackupRepository.Entry]) {
-        let now = ArchiveTime.now.compact
+        let now = WallTime.now.compact
         guard getenv("SOURCE_DATE_EPOCH") == nil, entries.contains(where: { $0.name.contains(now) }) else { return }
         pause(milliseconds: UInt32(1_005 - wallClockMilliseconds() % 1_000))
     }

@@ -2,6 +2,7 @@ import BackupArchive
 import ClusterModel
 import ConfigFiles
 import FailoverCore
+import Host
 import LocalNode
 import NodeCore
 import Operations

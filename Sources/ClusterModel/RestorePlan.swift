@@ -40,7 +40,7 @@ package enum RecoveryTarget: Sendable, Hashable {
     private init?(_ kind: String, _ value: String) {
         switch kind {
         case "time":
-            guard let milliseconds = TypedTime.milliseconds(value) else { return nil }
+            guard let milliseconds = WallTime(parsing: value)?.milliseconds else { return nil }
             // Finer than a thousandth, a commit may lie on either side.
             let fraction = value.firstIndex { $0 == "." || $0 == "," }.map { value[value.index(after: $0)...].prefix { $0.isNumber } } ?? ""
             let second = WallTime.text(milliseconds: milliseconds).prefix(19).split(separator: "T").joined(separator: " ")

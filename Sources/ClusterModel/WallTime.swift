@@ -1,15 +1,36 @@
-/// A moment of the wall clock, for people and log lines only: no decision is made from it.
-package struct WallTime: Sendable, Hashable, CustomStringConvertible {
+/// A moment of the wall clock, for people, log lines and backups: no decision of the cluster is made from it.
+///
+/// It is encoded as its `description`, in whole seconds.
+package struct WallTime: Sendable, Hashable, Comparable, TextCoded {
+    package static let kindOfText: String = "a time in whole seconds, UTC"
+    /// The years 1 to 9999, which RFC 3339 can express, in seconds since 1970.
+    package static let secondsRange: ClosedRange<Int64> = -62_135_596_800...253_402_300_799
+
     /// Milliseconds since 1970-01-01T00:00:00Z.
     package var milliseconds: Int64
 
     package init(milliseconds: Int64) { self.milliseconds = milliseconds }
+    package init(seconds: Int64) { milliseconds = seconds * 1_000 }
 
-    /// The RFC 3339 form of `milliseconds`.
-    package static func text(milliseconds: Int64) -> String { WallTime(milliseconds: milliseconds).description }
+    /// Whole seconds since 1970, rounded down.
+    package var seconds: Int64 { milliseconds.quotientAndRemainder(floor: 1_000).0 }
+
+    package static func < (a: WallTime, b: WallTime) -> Bool { a.milliseconds < b.milliseconds }
+
+    /// RFC 3339 in whole seconds in UTC: `2026-02-17T02:00:00Z`.
+    package var description: String { String(preciseText.dropLast(5)) + "Z" }
+
+    /// `20260217T020000Z`, for names of files and runs.
+    package var compact: String { description.filter { $0 != "-" && $0 != ":" } }
+
+    /// `02:00Z`
+    package var timeOfDay: String { String(description.dropLast(4).suffix(5)) + "Z" }
+
+    /// The `preciseText` of `milliseconds`.
+    package static func text(milliseconds: Int64) -> String { WallTime(milliseconds: milliseconds).preciseText }
 
     /// RFC 3339 with milliseconds in UTC: `2026-02-17T02:00:00.123Z`.
-    package var description: String {
+    package var preciseText: String {
         let (days, rest) = milliseconds.quotientAndRemainder(floor: 86_400_000)
         let (year, month, day) = WallTime.civil(fromDays: days)
         let clock = [(rest / 3_600_000, 2), (rest / 60_000 % 60, 2), (rest / 1_000 % 60, 2)]

@@ -1,5 +1,5 @@
+import ClusterModel
 import Dispatch
-import FoundationEssentials
 import Glibc
 import Host
 import Synchronization
@@ -12,7 +12,7 @@ extension Terminal {
             readLine: { Swift.readLine() }, isInputTerminal: isatty(STDIN_FILENO) == 1,
             isOutputTerminal: isatty(STDOUT_FILENO) == 1, isErrorTerminal: isatty(STDERR_FILENO) == 1,
             size: windowSize,
-            timestamp: { Date.now.formatted(.iso8601) },
+            timestamp: { WallTime.now.description },
             randomID: {
                 let digits = String(UInt64.random(in: .min ... .max), radix: 16)
                 return String(repeating: "0", count: 16 - digits.count) + digits

@@ -51,10 +51,10 @@ package struct SupportBundle: Sendable {
     /// - Throws: `.io` when the archive cannot be written; what connecting throws when the address is none.
     package func make(now: Int64 = wallClockMilliseconds() / 1_000) async throws(BastionError) -> OperationResult {
         var bundle = self
-        return try await bundle.carryOut(ArchiveTime(seconds: now))
+        return try await bundle.carryOut(WallTime(seconds: now))
     }
 
-    private mutating func carryOut(_ now: ArchiveTime) async throws(BastionError) -> OperationResult {
+    private mutating func carryOut(_ now: WallTime) async throws(BastionError) -> OperationResult {
         addConfiguration()
         let reason = try await addCluster()
         if let reason { await addOfflineDoctor(reason) }
@@ -93,7 +93,7 @@ package struct SupportBundle: Sendable {
         return path.hasPrefix("/") ? path : Paths.workingDirectory + "/" + path
     }
 
-    private func manifest(_ files: [FileBundle.Member], _ now: ArchiveTime) -> JSONValue {
+    private func manifest(_ files: [FileBundle.Member], _ now: WallTime) -> JSONValue {
         .record([
             ("format", .string("pgbastion-support/1")), ("created_at", .string(now.description)),
             ("tool", .record([("version", .string(BuildInformation.version)), ("commit", .string(BuildInformation.commit))])),

@@ -59,7 +59,7 @@ enum PostmasterIdentity {
         else { return nil }
         let control = ControlFileHeader(dataDirectory: dataDirectory)
         let hasSignal = Files.isReachable(dataDirectory + "/standby.signal")
-        let age = Int64(time(nil)) - started
+        let age = WallTime.now.seconds - started
         return StrangerServer(
             pid: file.pid, mayBeWritable: !file.isRecoveryServer && mayBeWritable(control, hasStandbySignal: hasSignal, age: age),
             hasStandbySignal: hasSignal, systemIdentifier: control?.systemIdentifier)

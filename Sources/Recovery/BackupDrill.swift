@@ -4,6 +4,7 @@ import ClusterModel
 import ConfigFiles
 import FailoverCore
 import Glibc
+import Host
 import LocalNode
 import NodeCore
 import Operations
@@ -13,7 +14,7 @@ package struct BackupDrill {
     let input: BackupDrillInput
     let commands: BackupCommands
     private let started: ContinuousClock.Instant = .now
-    private let startedAt: String = Timestamp.text(milliseconds: wallClockMilliseconds())
+    private let startedAt: String = WallTime.now.description
 
     package init(input: BackupDrillInput, commands: BackupCommands) { (self.input, self.commands) = (input, commands) }
 
@@ -64,7 +65,7 @@ package struct BackupDrill {
         let query = input.query ?? BackupDrillInput.defaultQuery
         let database: String = input.database ?? configuration.postgresql?.connection.database ?? "postgres"
         let (point, rows) = try await recovery.intoScratch(directory, query: query, database: database, note: commands.note)
-        let age = (point.lastCommitAt ?? point.backupStartedAt).flatMap { Timestamp.seconds(from: $0, to: startedAt) }
+        let age = (point.lastCommitAt ?? point.backupStartedAt).flatMap { WallTime.seconds(from: $0, to: startedAt) }
         let postgres = BackupDrillOutput.Postgres(
             method: recovery.plan.method.name, point: point, rows: rows, rtoSeconds: (ContinuousClock.now - started).inSeconds,
             rpoSeconds: age.map { max(0, $0) })

@@ -83,9 +83,9 @@ package struct NodeReset: Sendable {
             MemberSurvey(answers: answers, cluster: directory.clusterID, members: []).doubts, "or add --override member_unclear")
     }
 
-    private func purges(_ age: Duration?, now: ArchiveTime) throws(BastionError) -> [String] {
+    private func purges(_ age: Duration?, now: WallTime) throws(BastionError) -> [String] {
         guard let age else { return [] }
-        let oldest = ArchiveTime(seconds: now.seconds - age.components.seconds).compact
+        let oldest = WallTime(seconds: now.seconds - age.components.seconds).compact
         var paths: [String] = []
         for kind in ["reset", "undone", "old-copy"] {
             paths += try site.swap.siblings(kind).filter { ($0.split(separator: "-").last.map(String.init) ?? oldest) < oldest }

@@ -12,7 +12,7 @@ package struct RecoverApply: Sendable {
     package struct Plan: Sendable {
         package var facts: RecoverPlan
         package var movesTo: String
-        package var time: ArchiveTime
+        package var time: WallTime
         package var former: ClusterState
     }
 
@@ -58,7 +58,7 @@ package struct RecoverApply: Sendable {
 
     /// - Parameter index: The last one of the complete log.
     package func recover(
-        _ former: ClusterState, index: LogIndex, time: ArchiveTime, warnings: [String]
+        _ former: ClusterState, index: LogIndex, time: WallTime, warnings: [String]
     ) throws(BastionError) -> RestoreBootstrap.Outcome {
         let hold = try site.hold()
         defer { withExtendedLifetime(hold) {} }

@@ -17,7 +17,7 @@ package struct RestoreBootstrap: Sendable {
     package struct Plan: Sendable {
         package var source: RestoreSource
         package var movesTo: String?
-        package var time: ArchiveTime
+        package var time: WallTime
         package var warnings: [String]
         package var configurationNotes: [String]
         /// nil: the data directory is left as it is.

@@ -13,7 +13,7 @@ struct RestoredDirectory {
     let site: RecoverySite
     /// `pre-restore` or `pre-recover`: the name under which the old directory is kept.
     let kind: String
-    let time: ArchiveTime
+    let time: WallTime
     let former: ClusterState
     let from: RestoredFrom
     let index: LogIndex

@@ -11,7 +11,7 @@ extension LocalExecutor {
         let good = (list["backups"]?.elements ?? []).filter { $0["status"]?.string == "good" }
         let newest = good.max { ($0["created_at"]?.string ?? "") < ($1["created_at"]?.string ?? "") }
         let createdAt = newest?["created_at"]?.string
-        let age = createdAt.flatMap { Timestamp.seconds(from: $0, to: now) }
+        let age = createdAt.flatMap { WallTime.seconds(from: $0, to: now) }
         return .record([
             ("last_id", .optional(newest?["id"]?.string)), ("last_success_at", .optional(createdAt)),
             ("age_seconds", age.map { .decimal(max(0, $0)) } ?? .null), ("count_good", .integer(good.count)), ("last_drill_at", .null),

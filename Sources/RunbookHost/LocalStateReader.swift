@@ -54,7 +54,7 @@ struct LocalStateReader: Sendable {
     private static func stateWithoutDaemon(node: String, clusterName: String) -> JSONValue? {
         guard let name = NodeName(node) ?? NodeName("localhost") else { return nil }
         var view = ClusterView(node: name, clusterName: clusterName, version: BuildInformation.version)
-        view.capturedAt = Timestamp.text(milliseconds: wallClockMilliseconds())
+        view.capturedAt = WallTime.now.description
         return view.stateDocument
     }
 

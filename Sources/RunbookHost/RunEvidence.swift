@@ -70,7 +70,7 @@ struct RunEvidence {
             members.append(FileBundle.Member(name, Array(redacted.utf8)))
         }
         let checksums = FileBundle.Member("SHA256SUMS", Array(members.map { "\($0.sha256)  \($0.path)\n" }.joined().utf8))
-        let endedAt = ArchiveTime(seconds: (journal.lines.last?["at"]?.integer ?? 0) / 1000)
+        let endedAt = WallTime(seconds: (journal.lines.last?["at"]?.integer ?? 0) / 1000)
         let size = try FileBundle(folder: memory.runID, createdAt: endedAt, members: [checksums] + members).store(at: path)
         return OperationResult(
             text: "exported run \(memory.runID) to \(path) (\(SizeValue(bytes: UInt64(size))))",

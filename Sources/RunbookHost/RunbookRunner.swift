@@ -315,7 +315,6 @@ package struct RunbookRunner: Sendable {
     }
 
     private func newRunID(_ name: String) -> String {
-        let time = Timestamp.text(milliseconds: wallClockMilliseconds()).filter { $0 != "-" && $0 != ":" }
-        return "\(time)-\(name.prefix(40))-\(String(UInt32.random(in: 0x1000...0xFFFF), radix: 16))"
+        "\(WallTime.now.compact)-\(name.prefix(40))-\(String(UInt32.random(in: 0x1000...0xFFFF), radix: 16))"
     }
 }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Logging
 import Synchronization
 
@@ -23,7 +24,7 @@ package final class LogControl: Sendable {
     ///   - wallTime: The time printed in the lines.
     package init(
         node: NodeName?, level: LogLine.Level = .info, format: LogLine.Format = .text, output: any LogOutput,
-        ring: LogRing? = nil, wallTime: @escaping @Sendable () -> WallTime = { WallTime.now() }
+        ring: LogRing? = nil, wallTime: @escaping @Sendable () -> WallTime = { WallTime.now }
     ) {
         self.node = node
         self.output = output

@@ -34,7 +34,7 @@ package struct LogLine: Sendable, Hashable {
 
     package func rendered(_ format: Format) -> String {
         switch format {
-        case .text: "\(time) \(level.rawValue.uppercased()) \(sentence)"
+        case .text: "\(time.preciseText) \(level.rawValue.uppercased()) \(sentence)"
         case .json: json
         }
     }
@@ -49,7 +49,7 @@ package struct LogLine: Sendable, Hashable {
     }
 
     private var json: String {
-        let head = [Field("time", time.description), Field("level", level.rawValue), Field("message", message)]
+        let head = [Field("time", time.preciseText), Field("level", level.rawValue), Field("message", message)]
         let members = (head + fields).map { "\(LogLine.jsonString($0.key)):\(LogLine.jsonString($0.value))" }
         return "{\(members.joined(separator: ","))}"
     }

@@ -28,7 +28,7 @@ package final class LogRing: Sendable {
         state.withLock { state in
             state.lastNumber = max(UInt64(clamping: line.time.milliseconds) * 1_000, state.lastNumber + 1)
             let record = LogRecord(
-                number: state.lastNumber, time: line.time.description, node: node, level: line.level.rawValue, event: event,
+                number: state.lastNumber, time: line.time.preciseText, node: node, level: line.level.rawValue, event: event,
                 message: String(line.message.prefix(LogRing.longestValue)), requestID: requestID, fields: fields)
             if state.records.count < LogRing.capacity {
                 state.records.append(record)

@@ -7,13 +7,13 @@ import Host
 
 /// Small archives and folders for tests.
 enum Fixture {
-    static let time = ArchiveTime(seconds: 1_771_293_600)
+    static let time = WallTime(seconds: 1_771_293_600)
 
     static let state = Array(
         ("{" + ArchiveMember.stateKeys.sorted().map { "\"\($0)\":" + ($0 == "schema_version" ? "1" : "null") }.joined(separator: ",")
             + "}").utf8)
 
-    static func contents(index: Int64 = 42, at time: ArchiveTime = time, disagree: [String] = []) -> BackupContents {
+    static func contents(index: Int64 = 42, at time: WallTime = time, disagree: [String] = []) -> BackupContents {
         var contents = BackupContents(
             createdAt: time, tool: .init(version: "1.0.0", commit: "abc"), cluster: .init(id: "c1", name: "main", epoch: 1),
             source: .init(node: "node1", role: .leader, mode: .linearizable),
@@ -52,7 +52,7 @@ enum Fixture {
 
     @discardableResult
     static func create(
-        _ repository: BackupRepository, index: Int64, at time: ArchiveTime = time
+        _ repository: BackupRepository, index: Int64, at time: WallTime = time
     ) throws -> BackupRepository.Created {
         let prepared = try contents(index: index, at: time).prepared()
         let lock = try repository.lock()

@@ -10,7 +10,7 @@ import Testing
     private let folder = Folder()
     private var directory: String { folder.file("r") }
 
-    private func later(_ hours: Int64) -> ArchiveTime { ArchiveTime(seconds: Fixture.time.seconds + hours * 3_600) }
+    private func later(_ hours: Int64) -> WallTime { WallTime(seconds: Fixture.time.seconds + hours * 3_600) }
 
     @Test(arguments: [
         BackupRepository.Step.locked, .preflight, .partialWritten, .verified, .renamed, .directorySynced, .sealed, .linked,
@@ -20,7 +20,7 @@ import Testing
         let old = try Fixture.create(repository, index: 1)
         await #expect(processExitsWith: .signal(SIGKILL)) { [path = directory as String, name = step.rawValue as String] in
             let dying = Fixture.repository(path) { if $0.rawValue == name { kill(getpid(), SIGKILL) } }
-            try Fixture.create(dying, index: 2, at: ArchiveTime(seconds: Fixture.time.seconds + 3_600))
+            try Fixture.create(dying, index: 2, at: WallTime(seconds: Fixture.time.seconds + 3_600))
         }
         for entry in try repository.list() {
             #expect([.passed, .unsealed].contains(try repository.verify(entry.name, level: .full).outcome))
@@ -42,7 +42,7 @@ import Testing
         await #expect(processExitsWith: .signal(SIGKILL)) { [path = directory as String, name = step.rawValue as String] in
             let dying = Fixture.repository(path) { if $0.rawValue == name { kill(getpid(), SIGKILL) } }
             let lock = try dying.lock()
-            let now = ArchiveTime(seconds: Fixture.time.seconds + 200 * 3_600)
+            let now = WallTime(seconds: Fixture.time.seconds + 200 * 3_600)
             _ = try dying.prune(RetentionTests.lastOnly(1), clusterID: "c1", series: "default", holding: lock, now: now, dryRun: false)
         }
         #expect(try repository.list().map(\.status) == [.good, .good, .good])

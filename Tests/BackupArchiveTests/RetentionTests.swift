@@ -20,13 +20,13 @@ import Testing
         return policy
     }
 
-    private let now = ArchiveTime(seconds: Fixture.time.seconds)
+    private let now = WallTime(seconds: Fixture.time.seconds)
 
     /// `hours` before now; the index falls with the age.
     private func aged(_ hours: Int64, series: String = "default", cluster: String = "c1") -> Archive {
         Archive(
             name: "a\(hours)", clusterID: cluster, series: series, epoch: 1, index: 1_000_000 - hours,
-            createdAt: ArchiveTime(seconds: now.seconds - hours * 3_600))
+            createdAt: WallTime(seconds: now.seconds - hours * 3_600))
     }
 
     private func kept(_ policy: RetentionPolicy, _ archives: [Archive], series: String = "default") throws -> [String] {

@@ -102,7 +102,7 @@ import Testing
             state: StoppedDirectory.open(folder.raft).committed.state, index: 2, term: 1, configIndex: 1, members: [],
             source: .init(node: "node1", role: .offline, mode: .offline), configurationPath: folder.path("none.yaml"),
             request: ArchiveRequest(includesRunbooks: false))
-        let error = #expect(throws: BastionError.self) { try source.contents(now: ArchiveTime(seconds: 1_771_293_600)) }
+        let error = #expect(throws: BastionError.self) { try source.contents(now: WallTime(seconds: 1_771_293_600)) }
         #expect(error?.code == .invalidConfiguration && error?.hint?.contains("--no-config") == true)
     }
 

@@ -7,7 +7,7 @@ import Testing
         ("2026-02-16 22:30 -03:30", nil),
     ])
     func `a time says in which zone it was meant`(text: String, zone: Int64?) {
-        #expect(TypedTime.moment(text)?.zoneMinutes == zone)
+        #expect(WallTime.moment(text)?.zoneMinutes == zone)
     }
 
     @Test func `a planned change is shown in the zone in which it was said`() {

@@ -28,7 +28,7 @@ enum DiagnosisFixture {
     }
 
     static func backup(_ kind: BackupRecord.Kind, hoursAgo: Int64) -> BackupRecord {
-        let now = Int64((Timestamp.seconds(ExampleCluster.healthy.capturedAt) ?? 0) * 1_000)
+        let now = Int64((WallTime.seconds(of: ExampleCluster.healthy.capturedAt) ?? 0) * 1_000)
         var record = BackupRecord(kind: kind, id: "b1", series: "default", at: now - hoursAgo * 3_600_000, node: node1, exitStatus: 0)
         record.isVerified = true
         record.goodCount = 7
@@ -36,7 +36,7 @@ enum DiagnosisFixture {
     }
 
     static func archive(backupHoursAgo hours: Int64) -> ArchiveFacts {
-        let now = Int64(Timestamp.seconds(ExampleCluster.healthy.capturedAt) ?? 0)
+        let now = Int64(WallTime.seconds(of: ExampleCluster.healthy.capturedAt) ?? 0)
         var facts = ArchiveFacts(isEnabled: true)
         facts.usesPgBackRest = true
         facts.dataBackup = DataBackupFacts(newest: .init(label: "20260217-010000F", finishedAt: now - hours * 3_600))

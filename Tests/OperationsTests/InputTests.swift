@@ -95,26 +95,26 @@ import Testing
     }
 
     @Test func `times are read as people and other programs write them`() throws {
-        let two = Int64((try #require(Timestamp.seconds("2026-02-17T02:00:00Z"))) * 1000)
+        let two = Int64((try #require(WallTime.seconds(of: "2026-02-17T02:00:00Z"))) * 1000)
         for text in [
             "2026-02-17T02:00:00Z", "2026-02-17T02:00Z", "2026-02-17 02:00", "2026-02-17T03:00:00+01:00", "2026-02-16T22:30:00-0330",
             "2026-02-17T02:00:00,000+00:00",
         ] { #expect(try TimeArgument.milliseconds(text, now: "2026-02-17T04:00:00Z", field: "since") == two, "\(text)") }
         #expect(try TimeArgument.milliseconds("2h", now: "2026-02-17T04:00:00Z", field: "since") == two)
-        #expect(TypedTime.milliseconds("2026-02-17") == two - 7_200_000 && TypedTime.milliseconds("2028-02-29") != nil)
+        #expect(WallTime(parsing: "2026-02-17")?.milliseconds == two - 7_200_000 && WallTime(parsing: "2028-02-29")?.milliseconds != nil)
         for text in [
             "2026-02-17T99:00", "2026-02-17T02:60", "2026-02-29", "2026-13-01", "2026-02-17T", "2026-02-17T02:00+1", "26-2-17", "",
         ] {
-            #expect(TypedTime.milliseconds(text) == nil, "\(text)")
+            #expect(WallTime(parsing: text)?.milliseconds == nil, "\(text)")
         }
     }
 
     @Test func `times are moved without a calendar library`() {
-        #expect(Timestamp.adding(3600, to: "2026-02-28T23:30:00Z") == "2026-03-01T00:30:00Z")
-        #expect(Timestamp.adding(-0.4, to: "2026-02-17T02:00:00Z") == "2026-02-17T01:59:59Z")
-        #expect(Timestamp.seconds("1970-01-01T00:00:01.5Z") == 1.5)
-        #expect(Timestamp.seconds("yesterday") == nil)
-        #expect(Timestamp.adding(.infinity, to: "2026-02-17T02:00:00Z") == nil)
+        #expect(WallTime.adding(3600, to: "2026-02-28T23:30:00Z") == "2026-03-01T00:30:00Z")
+        #expect(WallTime.adding(-0.4, to: "2026-02-17T02:00:00Z") == "2026-02-17T01:59:59Z")
+        #expect(WallTime.seconds(of: "1970-01-01T00:00:01.5Z") == 1.5)
+        #expect(WallTime.seconds(of: "yesterday") == nil)
+        #expect(WallTime.adding(.infinity, to: "2026-02-17T02:00:00Z") == nil)
     }
 
     @Test func `mutated inputs are answered or refused, never fatal`() async throws {

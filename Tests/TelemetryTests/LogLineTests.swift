@@ -53,7 +53,7 @@ struct LogLineTests {
             (951_782_400_000, "2000-02-29T00:00:00.000Z"), (1_709_251_199_999, "2024-02-29T23:59:59.999Z"),
             (4_102_444_799_000, "2099-12-31T23:59:59.000Z"),
         ]
-        for (milliseconds, text) in cases { #expect(WallTime(milliseconds: milliseconds).description == text) }
+        for (milliseconds, text) in cases { #expect(WallTime(milliseconds: milliseconds).preciseText == text) }
     }
 
     @Test func `a journal entry has the pairs as fields and also in its message (L05)`() {

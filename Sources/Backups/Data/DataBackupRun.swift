@@ -1,6 +1,7 @@
 import ClusterModel
 import ConfigFiles
 import Glibc
+import Host
 import LocalNode
 import Operations
 
@@ -35,7 +36,7 @@ struct DataBackupRun {
         let (tool, settings) = try await archivingTool()
         let stored = try await tool.stored(systemIdentifier: settings.systemIdentifier)
         if isPrimary, let period = input.oncePer?.duration.components.seconds {
-            return stored.backup(inPeriodOf: period, now: Double(time(nil))).map { "this period already has \($0.text)" }
+            return stored.backup(inPeriodOf: period, now: Double(WallTime.now.seconds)).map { "this period already has \($0.text)" }
         }
         guard let newest = stored.backups.last else {
             throw BastionError(

@@ -40,7 +40,7 @@ struct PgBackRest: Sendable {
     /// - Parameter type: nil for the one that is due.
     func backUp(type: DataBackup.Kind?, systemIdentifier: UInt64) async throws(BastionError) -> DataBackup {
         let before = try await stored(systemIdentifier: systemIdentifier)
-        let option = "--type=\((type ?? before.dueType(now: Double(time(nil)))).rawValue)"
+        let option = "--type=\((type ?? before.dueType(now: Double(WallTime.now.seconds))).rawValue)"
         if let host = configuration["repo1-host"] {
             try await backUp(onHost: host, option: option)
         } else {

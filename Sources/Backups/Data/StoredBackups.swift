@@ -32,19 +32,19 @@ struct StoredBackups: Sendable {
                 let start = entry["timestamp"]?["start"]?.integer, (0..<1 << 40).contains(start)
             else { return nil }
             return DataBackup(
-                label: label, type: type, startedAt: Timestamp.text(milliseconds: start * 1_000),
+                label: label, type: type, startedAt: WallTime(seconds: start).description,
                 databaseBytes: UInt64(clamping: entry["info"]?["size"]?.integer ?? 0), hasPageErrors: entry["error"]?.bool == true)
         }
     }
 
     /// - Parameter now: Seconds since 1970.
     func dueType(now: Double) -> DataBackup.Kind {
-        let full = backups.last { $0.type == .full }.flatMap { Timestamp.seconds($0.startedAt) }
+        let full = backups.last { $0.type == .full }.flatMap { WallTime.seconds(of: $0.startedAt) }
         return full.map { now - $0 < Self.fullBackupSeconds } == true ? .diff : .full
     }
 
     /// One that started in the current period, which is counted from 1970 as for state backups.
     package func backup(inPeriodOf seconds: Int64, now: Double) -> DataBackup? {
-        backups.last { Int64(Timestamp.seconds($0.startedAt) ?? 0) / seconds == Int64(now) / seconds }
+        backups.last { Int64(WallTime.seconds(of: $0.startedAt) ?? 0) / seconds == Int64(now) / seconds }
     }
 }

@@ -1,5 +1,6 @@
 import BackupArchive
 import ClusterModel
+import Host
 import LocalNode
 
 /// Archives in a directory of this machine.

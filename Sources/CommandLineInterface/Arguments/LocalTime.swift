@@ -18,7 +18,7 @@ package struct LocalTime: Sendable {
     ///
     /// - Throws: `usage` for a time that the clocks show twice, or not at all.
     package func addingZone(to text: String) throws(BastionError) -> String {
-        guard let moment = TypedTime.moment(text), moment.zoneMinutes == nil else { return text }
+        guard let moment = WallTime.moment(text), moment.zoneMinutes == nil else { return text }
         let shown = moment.milliseconds / 1000
         // Clocks are put forward or back at most once in two days.
         let found = Set([shown - offset(shown - 86_400), shown - offset(shown + 86_400)]).filter { $0 + offset($0) == shown }.sorted()

@@ -36,7 +36,7 @@ struct ProgressShape: Codable, Sendable {
             phase: job.phase, percent: job.percent, bytesTotal: job.bytesTotal, bytesCopied: job.bytesCopied,
             filesTotal: nil, filesTotalReason: "PostgreSQL's programs do not report it", filesCopied: job.filesCopied,
             startTime: job.startedAt,
-            elapsedSeconds: job.startedAt.flatMap { Timestamp.seconds(from: $0, to: view.capturedAt) }, error: job.error,
+            elapsedSeconds: job.startedAt.flatMap { WallTime.seconds(from: $0, to: view.capturedAt) }, error: job.error,
             recentOutput: job.recentOutput ?? [])
         operationID = operation?.id
         node = view.node

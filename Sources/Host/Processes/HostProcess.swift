@@ -62,7 +62,7 @@ package struct HostProcess: Sendable, Hashable {
     /// Seconds since 1970.
     package var startTime: Int64? {
         guard let ticks = statusFields.dropFirst(19).first.flatMap({ Int64($0) }) else { return nil }
-        return Int64(time(nil)) - pgb_clock_boottime_ns() / 1_000_000_000 + ticks / Int64(sysconf(Int32(_SC_CLK_TCK)))
+        return WallTime.now.seconds - pgb_clock_boottime_ns() / 1_000_000_000 + ticks / Int64(sysconf(Int32(_SC_CLK_TCK)))
     }
 
     /// From disks, without the page cache.

@@ -54,12 +54,12 @@ package struct RecoverySite: Sendable {
     }
 
     /// Now, or the next second in which nothing was kept yet.
-    package func stamp() throws(BastionError) -> ArchiveTime {
-        var time = ArchiveTime(seconds: wallClockMilliseconds() / 1000)
+    package func stamp() throws(BastionError) -> WallTime {
+        var time = WallTime(seconds: WallTime.now.seconds)
         var taken: [String] = []
         guard Files.isReachable(Paths.enclosingDirectory(of: directory)) else { return time }
         for kind in ["restore", "pre-restore", "pre-recover", "undone", "reset", "old-copy"] { taken += try swap.siblings(kind) }
-        while taken.contains(where: { $0.hasSuffix("-\(time.compact)") }) { time.seconds += 1 }
+        while taken.contains(where: { $0.hasSuffix("-\(time.compact)") }) { time.milliseconds += 1_000 }
         return time
     }
 

@@ -2,6 +2,7 @@ import BackupArchive
 import Backups
 import ClusterModel
 import FailoverCore
+import Host
 import NodeCore
 import Operations
 import RaftCore

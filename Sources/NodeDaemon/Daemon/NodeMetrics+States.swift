@@ -61,10 +61,10 @@ extension NodeMetrics {
         registry.gauge("split_brain").set(view.splitBrain)
         registry.gauge("vip_owned").set(view.virtualAddress?.holds ?? false)
         registry.gauge("paused").set(view.paused != nil)
-        registry.gauge("paused_since_timestamp_seconds").set(view.paused.flatMap { Timestamp.seconds($0.since) } ?? 0)
+        registry.gauge("paused_since_timestamp_seconds").set(view.paused.flatMap { WallTime.seconds(of: $0.since) } ?? 0)
         registry.gauge("synchronous_degraded").set(view.synchronous.degraded)
         let open = view.directives.filter { $0.completedAt == nil && ["pending", "running"].contains($0.status) }
-        let ages = open.compactMap { Timestamp.seconds(from: $0.createdAt, to: view.capturedAt) }
+        let ages = open.compactMap { WallTime.seconds(from: $0.createdAt, to: view.capturedAt) }
         registry.gauge("directive_oldest_pending_seconds").set(max(0, ages.max() ?? 0))
     }
 
@@ -97,7 +97,7 @@ extension NodeMetrics {
         registry.gauge("data_backup_check_failed").set(mine?.dataBackup?.error != nil)
         let cluster = DataProtection(view)
         registry.gauge("data_backup_missing").set(cluster?.backupState == .missing)
-        let finishedAt = cluster?.backupFinishedAt.flatMap { Timestamp.seconds($0) }
+        let finishedAt = cluster?.backupFinishedAt.flatMap { WallTime.seconds(of: $0) }
         registry.gauge("data_backup_last_success_timestamp_seconds").set(finishedAt ?? 0)
     }
 

@@ -249,7 +249,7 @@ extension BackupDiffOutput.Change {
         case .bool(let flag): return flag ? "true" : "false"
         case .number(let text):
             let isTime = name == "at" || name.hasSuffix("At")
-            return isTime ? value.integer.map { Timestamp.text(milliseconds: $0) } ?? text : text
+            return isTime ? value.integer.map { WallTime(milliseconds: $0).description } ?? text : text
         // An identity is known by its beginning, as everywhere.
         case .string(let text): return text.utf8.count == 32 && text.allSatisfy(\.isHexDigit) ? String(text.prefix(8)) : text
         case .array(let elements): return "[\(elements.map { shown($0) }.joined(separator: ", "))]"

@@ -23,7 +23,7 @@ package struct BackupStanding: Sendable {
         attempts = Self.newest(backups)
         successes = Self.newest(backups.filter(\.isSuccess))
         drills = Self.newest(drilled)
-        now = Timestamp.seconds(view.capturedAt)
+        now = WallTime.seconds(of: view.capturedAt)
     }
 
     private static func newest(_ records: [BackupRecord]) -> [(series: String, record: BackupRecord)] {
@@ -39,7 +39,7 @@ package struct BackupStanding: Sendable {
     }
 
     package static func time(_ record: BackupRecord) -> String {
-        WallTime.text(milliseconds: record.at / 1_000 * 1_000).replacing(".000Z", with: "Z")
+        WallTime(milliseconds: record.at).description
     }
 }
 

@@ -43,7 +43,7 @@ package struct DataProtection: Codable, Sendable {
         }
         backupLabel = newest.map { VisibleText.line($0.label) }
         backupFinishedAt = newest.map { WallTime.text(milliseconds: $0.finishedAt * 1_000) }
-        backupAgeSeconds = newest.flatMap { backup in Timestamp.seconds(view.capturedAt).map { max(0, $0 - Double(backup.finishedAt)) } }
+        backupAgeSeconds = newest.flatMap { backup in WallTime.seconds(of: view.capturedAt).map { max(0, $0 - Double(backup.finishedAt)) } }
     }
 
     var backupSummary: String {

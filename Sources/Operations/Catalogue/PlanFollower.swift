@@ -5,7 +5,7 @@ enum PlanFollower {
     /// What is said of a change that begins later.
     static func summary(_ reply: ClusterReply, _ time: PlannedTime, now: String) -> String {
         guard reply.plan == nil, let id = reply.operationID else { return reply.summary }
-        let wait = Double(time.milliseconds) / 1000 - (Timestamp.seconds(now) ?? 0)
+        let wait = Double(time.milliseconds) / 1000 - (WallTime.seconds(of: now) ?? 0)
         return "\(reply.summary), in \(DecimalText.age(wait)); cancel it with `pgbastion plan cancel \(id)`"
     }
 

@@ -200,7 +200,7 @@ package struct StatusOutput: OperationOutput {
 
 extension StatusOutput.Paused {
     init(_ view: ClusterView) {
-        let until = view.paused.flatMap { pause in pause.forSeconds.flatMap { Timestamp.adding($0, to: pause.since) } }
+        let until = view.paused.flatMap { pause in pause.forSeconds.flatMap { WallTime.adding($0, to: pause.since) } }
         self.init(
             active: view.paused != nil, since: view.paused?.since, until: until, reason: view.paused?.reason,
             by: view.paused?.by)
@@ -208,7 +208,7 @@ extension StatusOutput.Paused {
 
     var text: String {
         guard active else { return "automatic failover on" }
-        return "automatic failover PAUSED" + (until.map { " until \(Timestamp.clock($0))" } ?? "")
+        return "automatic failover PAUSED" + (until.flatMap { WallTime($0) }.map { " until \($0.timeOfDay)" } ?? "")
             + (reason.map { $0.isEmpty ? "" : " (\(VisibleText.line($0)))" } ?? "")
     }
 }

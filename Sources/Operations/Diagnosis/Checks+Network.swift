@@ -120,10 +120,10 @@ extension DiagnosisCheck {
             "raft", "directives_stuck", .warning, asks: "no directive waits longer than a minute",
             hint: "see `pgbastion op list`"
         ) { view in
-            let now = Timestamp.seconds(view.capturedAt)
+            let now = WallTime.seconds(of: view.capturedAt)
             let open = view.directives.filter { !["completed", "failed", "cancelled", "expired"].contains($0.status) }
             let stuck = open.filter { directive in
-                guard let now, let since = Timestamp.seconds(directive.createdAt) else { return false }
+                guard let now, let since = WallTime.seconds(of: directive.createdAt) else { return false }
                 return now - since > oldestDirective
             }
             return stuck.isEmpty

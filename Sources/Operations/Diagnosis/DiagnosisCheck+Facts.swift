@@ -59,5 +59,5 @@ extension NodeDiagnosis {
 
 extension CrashFacts {
     /// `2026-02-17T02:00:00Z`
-    package var time: String { Timestamp.adding(Double(seconds), to: "1970-01-01T00:00:00Z") ?? "\(seconds)" }
+    package var time: String { WallTime.adding(Double(seconds), to: "1970-01-01T00:00:00Z") ?? "\(seconds)" }
 }

@@ -68,7 +68,7 @@ extension StatusHistoryOutput {
 
     // MARK: Time
 
-    private var begin: Double { points.first.flatMap { Timestamp.seconds($0.at) } ?? 0 }
+    private var begin: Double { points.first.flatMap { WallTime.seconds(of: $0.at) } ?? 0 }
     private var length: Double { Double(points.count) * Double(stepSeconds) }
 
     private func column(_ time: Double, _ width: Int) -> Int { Int((time - begin) / length * Double(width)) }
@@ -79,7 +79,7 @@ extension StatusHistoryOutput {
         let step = steps.first { $0 / length * Double(width) >= 9 } ?? 43_200
         let times = stride(from: (begin / step).rounded(.up) * step, to: begin + length, by: step)
         return TextChart.labels(
-            times.map { (column($0, width), Timestamp.clock(WallTime.text(milliseconds: Int64($0 * 1000)))) }, width: width)
+            times.map { (column($0, width), WallTime(milliseconds: Int64($0 * 1000)).timeOfDay) }, width: width)
     }
 
     /// Who was the primary: the first by its name, then a mark for every change, with the new one's name where there is room.
@@ -88,7 +88,7 @@ extension StatusHistoryOutput {
         var labels: [(column: Int, text: String)] = []
         if let first = changes.first?.from ?? points.lazy.compactMap(\.primary).first { labels.append((0, first.rawValue)) }
         for change in changes {
-            let column = Timestamp.seconds(change.at).map { self.column($0, width) } ?? 0
+            let column = WallTime.seconds(of: change.at).map { self.column($0, width) } ?? 0
             labels.append((min(width - 1, max(0, column)), mark + change.to.rawValue))
         }
         var line = Array(repeating: Character(" "), count: width)
@@ -113,8 +113,8 @@ extension StatusHistoryOutput {
         var rest = changes
         var rows: [(at: String, cells: [String])] = writeGaps.map { gap in
             // The times of changes come from the leader's clock.
-            let range = (Timestamp.seconds(gap.beganAt) ?? 0) - 2...(Timestamp.seconds(gap.beganAt) ?? 0) + gap.seconds + 2
-            let own = rest.firstIndex { Timestamp.seconds($0.at).map(range.contains) ?? false }.map { rest.remove(at: $0) }
+            let range = (WallTime.seconds(of: gap.beganAt) ?? 0) - 2...(WallTime.seconds(of: gap.beganAt) ?? 0) + gap.seconds + 2
+            let own = rest.firstIndex { WallTime.seconds(of: $0.at).map(range.contains) ?? false }.map { rest.remove(at: $0) }
             let length = "\(DecimalText.oneDigit(gap.seconds))s" + (gap.endedAt == nil ? " so far" : "")
             return (gap.beganAt, [length, gap.cause.rawValue, own.map { "\($0.from) -> \($0.to)" } ?? ""])
         }

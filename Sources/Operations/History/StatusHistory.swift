@@ -101,7 +101,7 @@ extension StatusHistoryOutput {
         }
         let begin = memory.series.points.first.map { Double($0.begin) / 1000 } ?? .infinity
         changes = zip(view.history, view.history.dropFirst()).compactMap { old, new in
-            guard old.node != new.node, let at = Timestamp.seconds(new.at), at >= begin else { return nil }
+            guard old.node != new.node, let at = WallTime.seconds(of: new.at), at >= begin else { return nil }
             return Change(at: new.at, kind: new.reason, from: old.node, to: new.node, timeline: new.timeline)
         }
     }

@@ -35,7 +35,7 @@ package enum RunLockOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         let before = await context.gateway.view().lock(ofRun: input.runID)?.fencing
-        let now = Int64((Timestamp.seconds(await context.gateway.view().capturedAt) ?? 0) * 1000)
+        let now = Int64((WallTime.seconds(of: await context.gateway.view().capturedAt) ?? 0) * 1000)
         _ = try await context.submit(
             .acquireLock(RunLock(runID: input.runID, runbook: input.runbook, node: input.node, holder: input.holder, at: now)))
         // The number is the entry's index, which this node knows as soon as it has applied it. A node that is catching up first sees
@@ -92,7 +92,7 @@ package enum RunRecordOperation: CatalogueOperation {
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> RunNote {
         let summary = try JSONText.decode(RunSummary.self, from: Array(input.summary.utf8))
         // Safety: backups contain the summary, and fail on a number that canonical JSON cannot hold.
-        guard [summary.startedAt, summary.endedAt ?? 0].allSatisfy({ Timestamp.secondsRange.contains($0 / 1_000) }) else {
+        guard [summary.startedAt, summary.endedAt ?? 0].allSatisfy({ WallTime.secondsRange.contains($0 / 1_000) }) else {
             throw BastionError(.invalidRequest, "a time of the run is not in the years 1 to 9999", hint: "give milliseconds since 1970")
         }
         return RunNote(try await context.submit(.recordRun(summary)))

@@ -34,10 +34,10 @@ package enum RunListOperation: CatalogueOperation {
 
 extension RunListOperation.Output.Lock {
     init(_ lock: RunLock, at capturedAt: String) {
-        let age = max(0, (Timestamp.seconds(capturedAt) ?? 0) - Double(lock.heartbeatAt) / 1000)
+        let age = max(0, (WallTime.seconds(of: capturedAt) ?? 0) - Double(lock.heartbeatAt) / 1000)
         self.init(
             runID: lock.runID, runbook: lock.runbook, node: lock.node, holder: lock.holder, fencing: lock.fencing,
-            startedAt: Timestamp.text(milliseconds: lock.startedAt), heartbeatAgeSeconds: age,
+            startedAt: WallTime(milliseconds: lock.startedAt).description, heartbeatAgeSeconds: age,
             live: age * 1000 <= Double(RunLock.liveMilliseconds))
     }
 }
@@ -90,12 +90,5 @@ package enum RunOutcomeOperation: CatalogueOperation {
         case .undone: return "failed"
         case .failed: return operation.newTimeline == nil ? "failed" : "incomplete"
         }
-    }
-}
-
-extension Timestamp {
-    /// RFC 3339 of a wall clock's milliseconds.
-    package static func text(milliseconds: Int64) -> String {
-        adding(Double(milliseconds) / 1000, to: "1970-01-01T00:00:00Z") ?? "1970-01-01T00:00:00Z"
     }
 }

@@ -106,7 +106,7 @@ extension StateDocument.Address {
 extension StateDocument.Directives {
     fileprivate init(_ view: ClusterView) {
         let pending = view.directives.filter { $0.status == "pending" || $0.status == "running" }
-        let ages = pending.compactMap { Timestamp.seconds(from: $0.createdAt, to: view.capturedAt) }
+        let ages = pending.compactMap { WallTime.seconds(from: $0.createdAt, to: view.capturedAt) }
         self.init(pending: pending.count, oldestPendingSeconds: ages.max().map { max(0, $0) })
     }
 }

@@ -36,7 +36,7 @@ package struct TokenListOutput: OperationOutput {
         guard !tokens.isEmpty else { return "no named tokens" }
         var table = TextTable("NAME", "ROLE", "AGE", "CREATED BY", "ROTATED")
         for row in tokens {
-            let age = Timestamp.seconds(from: row.createdAt, to: capturedAt).map(DecimalText.age) ?? "-"
+            let age = WallTime.seconds(from: row.createdAt, to: capturedAt).map(DecimalText.age) ?? "-"
             table.add(row.name, row.role.rawValue, age, row.createdBy, row.rotatedAt.orDash)
         }
         return table.text

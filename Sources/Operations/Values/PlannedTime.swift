@@ -12,10 +12,10 @@ package struct PlannedTime: Sendable, Hashable {
     ///
     /// - Parameter now: RFC 3339.
     package init(_ text: String, now: String) throws(BastionError) {
-        let present = Int64((Timestamp.seconds(now) ?? 0) * 1000)
+        let present = Int64((WallTime.seconds(of: now) ?? 0) * 1000)
         if text.hasPrefix("+"), let wait = DurationValue(text.dropFirst()) {
             (milliseconds, zoneMinutes) = (present + wait.duration.inMilliseconds, 0)
-        } else if let moment = TypedTime.moment(text) {
+        } else if let moment = WallTime.moment(text) {
             guard let zone = moment.zoneMinutes else {
                 throw PlannedTime.refusal("\"\(text.prefix(64))\" has no zone", "write 2026-02-17T03:00+01:00, 2026-02-17T02:00Z or +2h")
             }

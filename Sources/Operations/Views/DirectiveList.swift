@@ -39,7 +39,7 @@ package struct DirectiveListOutput: OperationOutput {
         guard !directives.isEmpty else { return "no directives" }
         var table = TextTable("ID", "TYPE", "NODE", "STATUS", "AGE", "EXPIRES")
         for row in directives {
-            let age = Timestamp.seconds(from: row.createdAt, to: capturedAt).map(DecimalText.age) ?? "-"
+            let age = WallTime.seconds(from: row.createdAt, to: capturedAt).map(DecimalText.age) ?? "-"
             table.add(row.id, row.type, row.targetNode.rawValue, row.status, age, row.expiresAt.orDash)
         }
         return table.text

@@ -85,7 +85,7 @@ extension ClusterView {
 
     /// When the facts of `node` were seen; nil when never.
     package func measuredAt(_ node: NodeView) -> String? {
-        node.lastSeenSeconds.flatMap { Timestamp.adding(-$0, to: capturedAt) }
+        node.lastSeenSeconds.flatMap { WallTime.adding(-$0, to: capturedAt) }
     }
 
     package var slots: [ReplicationOutput.Slot] {

@@ -37,7 +37,7 @@ actor ReseedSurvey {
     func findings(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64?, id: String) async throws(BastionError) -> Findings {
         let place: DataPlace = DataPlace(input.dataDirectory)
         let former: JobMarker? = try JobMarker.read(input.markerFile)
-        var facts: ReseedFacts = ReseedFacts(node: "\(input.nodeName)", dataDirectory: place.path, now: Int64(time(nil)))
+        var facts: ReseedFacts = ReseedFacts(node: "\(input.nodeName)", dataDirectory: place.path, now: WallTime.now.seconds)
         facts.isMountPoint = place.isFixed
         facts.keepOldSeconds = try Quarantine(input).keepSeconds(requested: keepOldSeconds, after: former)
         let configured: [CopyMethod] = CopyMethod.order(input.copyMethods)

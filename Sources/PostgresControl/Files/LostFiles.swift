@@ -45,7 +45,7 @@ struct LostFiles: Sendable {
     ///
     /// - Returns: The deleted directories.
     func deleteExpired(retentionDays days: Int, minimumFreePercent: UInt64) throws(BastionError) -> [String] {
-        let policy: OldDataPolicy = OldDataPolicy(now: Int64(time(nil)))
+        let policy: OldDataPolicy = OldDataPolicy(now: WallTime.now.seconds)
         var deleted: [String] = []
         for path in try directories() {
             guard let savedAt: Int = FileStamp(path)?.seconds else { continue }

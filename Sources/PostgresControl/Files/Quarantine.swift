@@ -16,7 +16,7 @@ struct Quarantine: Sendable {
     }
 
     private var place: DataPlace { DataPlace(input.dataDirectory) }
-    private var policy: OldDataPolicy { OldDataPolicy(now: Int64(time(nil))) }
+    private var policy: OldDataPolicy { OldDataPolicy(now: WallTime.now.seconds) }
 
     private var requestFile: String { input.ownDirectory + "/keep-old" }
     /// Exists from an ordered clone until the server is next started.
@@ -57,7 +57,7 @@ struct Quarantine: Sendable {
         // Written before the move, so that no crash loses it. A directory that was put back into service may still have an old one.
         let keepFile: String = place.path + "/" + Quarantine.keepFile
         if let keepSeconds, keepSeconds > 0 {
-            let (until, overflows): (Int64, Bool) = Int64(time(nil)).addingReportingOverflow(Int64(clamping: keepSeconds))
+            let (until, overflows): (Int64, Bool) = WallTime.now.seconds.addingReportingOverflow(Int64(clamping: keepSeconds))
             try DurableFiles.write("\(overflows ? Int64.max : until)\n", to: keepFile)
         } else {
             try DurableFiles.remove(keepFile)

@@ -49,7 +49,7 @@ package struct TreeDeleter: Sendable {
         if let mountPoint = owned.mountPoint(among: MountPoints.all()) {
             throw TreeDeleter.refusal(path: owned.path, cause: "a file system is mounted at \"\(mountPoint)\"")
         }
-        let line: String = "\(WallClock.compactTimestamp()) \(owned.path): \(reason)".replacing("\n", with: "\\n") + "\n"
+        let line: String = "\(WallTime.now.compact) \(owned.path): \(reason)".replacing("\n", with: "\\n") + "\n"
         let isRecorded: Bool = append(line: line)
         do { try FileEntry(owned.path).deleteTree() } catch {
             throw BastionError(.io, "could not delete \"\(owned.path)\"", detail: "\(error)")

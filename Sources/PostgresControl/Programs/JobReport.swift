@@ -15,7 +15,7 @@ package struct JobReport: Sendable, Hashable {
         progress = JobProgress()
         progress.kind = kind
         progress.phase = "connecting"
-        progress.startedAt = WallClock.instant()
+        progress.startedAt = WallTime.now.preciseText
     }
 
     /// Takes over a line such as `  10240/204800 kB (5%), 0/1 tablespace` or `12/34 kB (35%) copied`.

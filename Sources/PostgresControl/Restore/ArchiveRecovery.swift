@@ -174,6 +174,6 @@ struct ArchiveRecovery: Sendable {
     private func backupStart() throws(BastionError) -> String? {
         let label = try Files.read(directory + "/backup_label.old") ?? ""
         return label.firstMatch(of: /START TIME: (\S+ \S+) (?:UTC|GMT|([+-]\d+))/)
-            .flatMap { TypedTime.milliseconds("\($0.1)\($0.2 ?? "")") }.map { WallTime.text(milliseconds: $0) }
+            .flatMap { WallTime(parsing: "\($0.1)\($0.2 ?? "")")?.preciseText }
     }
 }

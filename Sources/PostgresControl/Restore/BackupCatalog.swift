@@ -67,7 +67,7 @@ enum BackupCatalog {
 
             func precedes(_ target: RecoveryTarget) -> Bool {
                 switch target {
-                case .time(let text): timestamp.stop ?? 0 < (TypedTime.milliseconds(text) ?? .max) / 1000
+                case .time(let text): timestamp.stop ?? 0 < (WallTime(parsing: text)?.milliseconds ?? .max) / 1000
                 case .lsn(let target): lsn?.stop.flatMap { LSN($0) } ?? .zero <= target
                 default: true
                 }

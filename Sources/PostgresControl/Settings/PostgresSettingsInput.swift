@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Synchronization
 
 /// Everything the adapter must be told about its PostgreSQL. Paths are absolute.
@@ -70,7 +71,7 @@ package struct PostgresSettingsInput: Sendable {
     package var hbaFile: String?
     package var identFile: String?
     /// The name suffix of quarantined directories, for example `20260102T030405Z`.
-    package var timestamp: @Sendable () -> String = { WallClock.compactTimestamp() }
+    package var timestamp: @Sendable () -> String = { WallTime.now.compact }
 
     static let usualMode = "prefer"
     package static let usualReplicationUser: String = "replicator"

@@ -5,10 +5,10 @@ import Operations
 package enum ZonedTime {
     /// Seconds since 1970; nil when `text` is no time with a zone.
     package static func seconds(_ text: String) -> Double? {
-        if let plain = Timestamp.seconds(text) { return plain }
+        if let plain = WallTime.seconds(of: text) { return plain }
         let zone = Array(text.utf8.suffix(6))
         guard (25...64).contains(text.utf8.count), "+-".utf8.contains(zone[0]), zone[3] == UInt8(ascii: ":") else { return nil }
-        return TypedTime.milliseconds(text).map { Double($0) / 1000 }
+        return WallTime(parsing: text).map { Double($0.milliseconds) / 1000 }
     }
 }
 

@@ -44,7 +44,7 @@ package struct RunReport: Sendable {
     }
 
     package static func time(_ milliseconds: Int64) -> JSONValue {
-        milliseconds == 0 ? .null : .optional(Timestamp.adding(Double(milliseconds) / 1000, to: "1970-01-01T00:00:00Z"))
+        milliseconds == 0 ? .null : .string(WallTime(milliseconds: milliseconds).description)
     }
 
     // MARK: JUnit

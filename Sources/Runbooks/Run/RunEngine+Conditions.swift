@@ -24,7 +24,7 @@ extension RunEngine {
             ("id", .string(order.runID)), ("runbook", .string(order.main.name)), ("user", .string(order.user)),
             ("node", .string(order.host)), ("ssh", .bool(order.usesSSH || order.beganWithSSH)),
             ("local_node", .optional(order.runNode.name)),
-            ("started_at", .optional(Timestamp.adding(Double(result.startedAt) / 1000, to: "1970-01-01T00:00:00Z"))),
+            ("started_at", .string(WallTime(milliseconds: result.startedAt).description)),
         ])
     }
 

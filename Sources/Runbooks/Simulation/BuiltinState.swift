@@ -63,10 +63,10 @@ package enum BuiltinState: String, Sendable, CaseIterable {
         document.source = "simulated"
         document.backup.lastID = "20260217T010000Z-e1-i48000-0a1b2c3d"
         document.backup.lastSuccessAt = "2026-02-17T01:00:00Z"
-        document.backup.ageSeconds = Timestamp.seconds(from: "2026-02-17T01:00:00Z", to: document.capturedAt)
+        document.backup.ageSeconds = WallTime.seconds(from: "2026-02-17T01:00:00Z", to: document.capturedAt)
         document.backup.countGood = 7
         document.backup.lastDrillAt = "2026-02-01T02:00:00Z"
-        document.backup.drillAgeSeconds = Timestamp.seconds(from: "2026-02-01T02:00:00Z", to: document.capturedAt)
+        document.backup.drillAgeSeconds = WallTime.seconds(from: "2026-02-01T02:00:00Z", to: document.capturedAt)
         document.raft.votersReachable = 3
         for index in document.nodes.indices {
             document.nodes[index].dataBytes = 10 << 30

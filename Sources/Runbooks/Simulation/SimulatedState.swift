@@ -51,7 +51,7 @@ package struct SimulatedState: Sendable, Hashable {
 
     /// Moves the document's time; what has an age grows older, a measured lag stays measured.
     package mutating func advance(by seconds: Double) {
-        guard seconds > 0, let later = Timestamp.adding(seconds, to: capturedAt) else { return }
+        guard seconds > 0, let later = WallTime.adding(seconds, to: capturedAt) else { return }
         document.setMember("captured_at", .string(later))
         for path in ["backup.age_seconds", "backup.drill_age_seconds", "lock.heartbeat_age_seconds"] {
             if let age = self[path].decimal { self[path] = .decimal(age + seconds) }
@@ -60,7 +60,7 @@ package struct SimulatedState: Sendable, Hashable {
         if let until = self["restart_hold.until"].string, until <= later { clearHold() }
     }
 
-    package func time(after seconds: Double) -> JSONValue { .optional(Timestamp.adding(seconds, to: capturedAt)) }
+    package func time(after seconds: Double) -> JSONValue { .optional(WallTime.adding(seconds, to: capturedAt)) }
 
     package mutating func clearPause() {
         self["paused.active"] = .bool(false)

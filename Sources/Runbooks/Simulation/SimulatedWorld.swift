@@ -44,7 +44,7 @@ package final class SimulatedWorld: RunWorld {
         initial = SimulatedState(state)
         self.faults = faults
         self.answers = answers
-        now = Int64((states[""]?.capturedAt).flatMap { Timestamp.seconds($0) } ?? 0) * 1000
+        now = Int64((states[""]?.capturedAt).flatMap { WallTime.seconds(of: $0) } ?? 0) * 1000
     }
 
     package var finalState: JSONValue { states[""]?.document ?? .object([]) }

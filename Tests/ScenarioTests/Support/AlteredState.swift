@@ -2,6 +2,7 @@ import BackupArchive
 import ClusterModel
 import FailoverCore
 import Glibc
+import Host
 import NodeCore
 import Operations
 import RaftCore

@@ -1,10 +1,36 @@
-/// A time as people type it and as other programs print it: `2026-02-17T02:00:00Z`, `2026-02-17T03:00:00+01:00` (`date -Is`),
-/// `2026-02-17 02:00`, `2026-02-17`. Without a zone it is UTC.
-package enum TypedTime {
-    /// Milliseconds since 1970; nil for what is no time, and for a time that no clock shows.
-    package static func milliseconds(_ text: String) -> Int64? { moment(text)?.milliseconds }
+extension WallTime {
+    /// A time as people type it and as other programs print it: `2026-02-17T02:00:00Z`, `2026-02-17T03:00:00+01:00` (`date -Is`),
+    /// `2026-02-17 02:00`, `2026-02-17`. Without a zone it is UTC. Nil for a time that no clock shows.
+    package init?(parsing text: String) {
+        guard let moment = WallTime.moment(text) else { return nil }
+        self.init(milliseconds: moment.milliseconds)
+    }
 
-    /// The same with the zone, in minutes east of UTC; without one the zone is nil and the time that of UTC.
+    /// Nil for anything but the exact form that `description` writes.
+    package init?(_ text: String) {
+        self.init(parsing: text)
+        guard description == text else { return nil }
+    }
+
+    /// Seconds since 1970; nil when `text` is not `YYYY-MM-DDTHH:MM:SS[.fraction]Z`, as the cluster view carries it.
+    package static func seconds(of text: String) -> Double? {
+        guard text.hasSuffix("Z"), text.utf8.count >= 20 else { return nil }
+        return moment(text).map { Double($0.milliseconds) / 1000 }
+    }
+
+    /// Seconds from `earlier` to `later`; nil when one of them is not a time.
+    package static func seconds(from earlier: String, to later: String) -> Double? {
+        guard let start = seconds(of: earlier), let end = seconds(of: later) else { return nil }
+        return end - start
+    }
+
+    /// `text` moved by whole seconds; nil when it is not a time.
+    package static func adding(_ delta: Double, to text: String) -> String? {
+        guard let start = seconds(of: text), delta.isFinite, abs(delta) < 1e11 else { return nil }
+        return WallTime(seconds: Int64((start + delta).rounded(.down))).description
+    }
+
+    /// What `init(parsing:)` reads, with the zone in minutes east of UTC; without one the zone is nil and the time that of UTC.
     package static func moment(_ text: String) -> (milliseconds: Int64, zoneMinutes: Int64?)? {
         var reader = Reader(rest: Array(text.utf8)[...])
         guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"), let day = reader.number(2),

@@ -2,7 +2,7 @@ import ClusterModel
 import Glibc
 
 extension WallTime {
-    package static func now() -> WallTime {
+    package static var now: WallTime {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
         return WallTime(milliseconds: Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000)
