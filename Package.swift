@@ -35,7 +35,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-nio.git", from: "2.101.0"),
         .package(url: "https://github.com/apple/swift-log.git", from: "1.16.0"),
-        .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
         .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.28.0", traits: []),
         .package(url: "https://github.com/apple/swift-http-types.git", from: "1.8.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.13.0"),
@@ -158,14 +157,12 @@ let package = Package(
             dependencies: ["Host", "ClusterModel", "AccessRules", "Secrecy", "Digests", "CLinux", nio("NIOCore")],
             swiftSettings: strict),
         .target(name: "VirtualIP", dependencies: ["ClusterModel", "CLinux"], swiftSettings: strict),
-        .target(name: "ConfigFiles", dependencies: ["Host", "ClusterModel", "AccessRules", "CLibYAML"], swiftSettings: compact),
+        .target(name: "ConfigFiles", dependencies: ["Host", "ClusterModel", "AccessRules", "CLibPQ", "CLibYAML"], swiftSettings: compact),
         .target(
             name: "Telemetry",
             dependencies: [
                 "Host", "ClusterModel", "CEmbedded",
                 .product(name: "Logging", package: "swift-log"),
-                .product(name: "Metrics", package: "swift-metrics"),
-                .product(name: "CoreMetrics", package: "swift-metrics"),
             ],
             swiftSettings: compact),
         .target(
@@ -216,7 +213,8 @@ let package = Package(
             name: "PostgresTestKit", dependencies: ["ClusterModel", "CLibPQ", "CLinux"],
             path: "Tests/Support/PostgresTestKit", swiftSettings: strict),
         .target(
-            name: "AccessRulesKit", dependencies: ["AccessRules", "RaftCore"], path: "Tests/Support/AccessRulesKit", swiftSettings: strict),
+            name: "AccessRulesKit", dependencies: ["AccessRules", "ClusterModel", "RaftCore"],
+            path: "Tests/Support/AccessRulesKit", swiftSettings: strict),
         .target(name: "Stories", path: "Tests/Support/Stories", swiftSettings: strict),
         .target(name: "Waiting", path: "Tests/Support/Waiting", swiftSettings: strict),
         .target(

@@ -37,7 +37,7 @@ package struct RunbookRunner: Sendable {
 
     private static func stateDirectory(_ path: String) -> String {
         do throws(ConfigurationErrors) {
-            return try ConfigurationFile.load(path: path, tokenFiles: .skip).configuration.node.stateDirectory
+            return try ConfigurationFile.load(path: path, tokenFiles: .skip, readsDSN: false).configuration.node.stateDirectory
         } catch {
             return "/var/lib/pgbastion"
         }
@@ -315,7 +315,6 @@ package struct RunbookRunner: Sendable {
     }
 
     private func newRunID(_ name: String) -> String {
-        let time = Timestamp.text(milliseconds: wallClockMilliseconds()).filter { $0 != "-" && $0 != ":" }
-        return "\(time)-\(name.prefix(40))-\(String(UInt32.random(in: 0x1000...0xFFFF), radix: 16))"
+        "\(WallTime.now.compact)-\(name.prefix(40))-\(String(UInt32.random(in: 0x1000...0xFFFF), radix: 16))"
     }
 }
