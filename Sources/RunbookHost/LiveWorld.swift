@@ -286,8 +286,7 @@ final class LiveWorld: RunWorld {
     /// A run can take or release its own lock twice without harm. An offline run does not wait: it expects no working cluster.
     private func invoke(lockOperation: String, input: JSONValue, timeout: Duration) async -> Result<JSONValue, BastionError> {
         var hasNoted = false
-        let retry = Retry(timeout: lockRequest?.isOffline == true ? .zero : .seconds(15))
-        return await retry.result { (_) async throws(BastionError) -> JSONValue in
+        return await Retry(timeout: lockRequest?.isOffline == true ? .zero : .seconds(15)).result { (_) async throws(BastionError) in
             try await invoke(lockOperation, input, context: nil, timeout: timeout).get()
         } while: { result, _ in
             guard let error = result.failure, error.code.isRetryable, error.code != .locked, signals.isEmpty else { return false }

@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test func `RA20 a lower feature level stores no new field, and decides alike`() throws {
-        let state = state(level: FeatureLevel.journals)
+        let state = state(level: FeatureLevel.floor - 1)
         let operation = try #require(state.operation)
         #expect(state.lastRemovalWasRejoin == nil && operation.replacesFaultyPrimary == nil)
         #expect(state.isReplacingNode && state.wasStartedForFault(operation))

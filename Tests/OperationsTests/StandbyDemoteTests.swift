@@ -8,7 +8,7 @@ import Testing
 
     /// - Parameter kind: Of the operation when it has finished.
     private func gateway(kind: String = "standby_demote", problems: [String: String] = [:]) -> RecordedGateway {
-        var view: ClusterView = ExampleCluster.healthy
+        let view: ClusterView = ExampleCluster.healthy
         return RecordedGateway(
             view,
             behaviour: { request, view throws(BastionError) in

@@ -74,7 +74,7 @@ def test_older_member_is_refused(lab, cluster):
     for node in upgraded:
         node.start()
     wait("the member is told what to do", 60, lambda: "to 1.2.0 first" in behind.log.read_text())
-    wait_for_level(upgraded, STORED_LEVEL)
+    wait_for_level(upgraded, FLOOR)
     expect(not data(behind, "state", "export")["raft"].get("leader"), f"{behind.name} follows a Raft leader")
 
     behind.stop_daemon()
