@@ -53,7 +53,9 @@ import Testing
         let node: ReleasedNode = try ReleasedNode(ReleasedNode.restored, of: cluster)
         let point: StoppedDirectory.Point = try StoppedDirectory.open(node.raft).complete
         try expectRecorded(point, of: node)
-        #expect(try StateCodec.digest(of: point.state) == node.recorded("stopped", "state", "sha256").string)
+        #expect(try node.recorded("stopped", "cluster", "id").string == point.state.cluster?.id.description)
+        let snapshot: Snapshot = try #require(try RaftLogStore.inspect(directory: node.raft).state.snapshot)
+        #expect(try JSONParser.parse(snapshot.data).values(notIn: JSONParser.parse(StateCodec.encode(point.state))) == [])
         #expect(try RestoredMarker.unconsumed(in: node.raft)?.clusterID == point.state.cluster?.id)
     }
 
