@@ -173,6 +173,7 @@ def test_lifecycle_with_translated_messages(lab):
 
 @pytest.mark.swift
 @pytest.mark.alone
+@pytest.mark.inputs("Sources", "Tests/PostgresControlTests", "Tests/Support")
 @pytest.mark.parametrize("version", [pytest.param(version, marks=needs_postgres(version)) for version in VERSIONS])
 def test_adapter(version):
     tests = SOURCE / ".build/install/release/pgbastionPackageTests.xctest"
