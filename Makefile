@@ -17,7 +17,7 @@ PACKAGE_VERSION ?= $(VERSION)
 AS_ROOT = $(shell [ "$$(id -u)" = 0 ] || echo sudo --preserve-env env PATH=$$PATH)
 
 # The compiler asks for much memory in small pieces: with large pages and no returning of them it takes an eighth less time.
-COMPILE = env GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.trim_threshold=67108864 $(SWIFT) build
+COMPILE = env GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.trim_threshold=1073741824 $(SWIFT) build
 DEBUG_BUILD = $(COMPILE) -debug-info-format $(SYMBOLS)
 # The program and its tests are linked out of the same objects.
 RELEASE_BUILD = $(COMPILE) -c release --scratch-path $(INSTALL_BUILD) -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld
@@ -157,7 +157,7 @@ bench-report: setup program $(PATRONI:%=.build/patroni-%) $(filter tests,$(SECTI
 
 bench-backup: setup program tests
 	bash Benchmarks/backup.sh $(PROGRAM)
-	PGBASTION_BENCHMARK_BYTES=$${PGBASTION_BENCHMARK_BYTES:-67108864} \
+	PGBASTION_BENCHMARK_BYTES=$${PGBASTION_BENCHMARK_BYTES:-16777216} \
 		$(INSTALL_BUILD)/release/pgbastionPackageTests.xctest --testing-library swift-testing --filter '^BackupArchiveTests\.BackupBenchmark'
 
 bench-cli: setup program

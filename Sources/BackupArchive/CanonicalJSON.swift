@@ -6,6 +6,8 @@ import FoundationEssentials
 package enum CanonicalJSON {
     /// Limit: nesting of arrays and objects.
     static let maximumDepth = 64
+    /// Limit: a value of one byte takes about 70 in memory, so the size of a document alone bounds nothing.
+    static let maximumValues: Int = 2_000_000
     static let largestInteger: Int64 = (1 << 53) - 1
 
     /// - Throws: `.invalidData` for a value that has no canonical form, such as one with a fraction.
@@ -26,7 +28,9 @@ package enum CanonicalJSON {
     @discardableResult
     package static func check(_ bytes: [UInt8]) throws(BastionError) -> JSONValue {
         let value: JSONValue
-        do throws(BastionError) { value = try JSONParser.parse(bytes, maximumDepth: maximumDepth) } catch { throw problem(error.message) }
+        do throws(BastionError) { value = try JSONParser.parse(bytes, maximumDepth: maximumDepth, maximumValues: maximumValues) } catch {
+            throw problem(error.message)
+        }
         try checkKeysAndNumbers(of: value)
         guard value.canonicalBytes == bytes else { throw problem("it has white space, or an escape that is not necessary") }
         return value

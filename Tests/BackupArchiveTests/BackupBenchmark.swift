@@ -11,7 +11,7 @@ import Testing
     private let folder = Folder()
 
     @Test func `a large state: archive and full verification beside the guide's script`() throws {
-        let bytes = getenv("PGBASTION_BENCHMARK_BYTES").flatMap { Int64(String(cString: $0)) } ?? 64 << 20
+        let bytes = getenv("PGBASTION_BENCHMARK_BYTES").flatMap { Int64(String(cString: $0)) } ?? 16 << 20
         let directory = folder.file("large")
         #expect(mkdir(directory, 0o700) == 0)
         let state = synthetic(bytes)

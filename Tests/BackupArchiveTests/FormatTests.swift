@@ -109,6 +109,12 @@ import Testing
         #expect(throws: BastionError.self) { try CanonicalJSON.check(Array(text.utf8)) }
     }
 
+    @Test func `a document of countless small values is refused before it fills the memory`() {
+        let bomb = "[" + String(repeating: "[[0]],", count: CanonicalJSON.maximumValues / 3 + 1) + "0]"
+        let error = #expect(throws: BastionError.self) { try CanonicalJSON.check(Array(bomb.utf8)) }
+        #expect(error?.detail?.contains("more than 2000000 values") == true)
+    }
+
     @Test func `broken UTF-8 and deep nesting are refused`() {
         for bad: [UInt8] in [[0xc0, 0x80], [0xed, 0xa0, 0x80], [0xff], [0xe2, 0x82], [0xf4, 0x90, 0x80, 0x80]] {
             #expect(throws: BastionError.self) { try CanonicalJSON.check([0x22] + bad + [0x22]) }

@@ -7,16 +7,21 @@ package struct JSONParser {
 
     private let input: [UInt8]
     private let maximumDepth: Int
+    private let maximumValues: Int
+    private var valueCount: Int = 0
     private var position = 0
 
-    private init(_ input: [UInt8], _ maximumDepth: Int) {
+    private init(_ input: [UInt8], _ maximumDepth: Int, _ maximumValues: Int) {
         self.input = input
         self.maximumDepth = maximumDepth
+        self.maximumValues = maximumValues
     }
 
     /// Throws `invalid_request` with line and column.
-    package static func parse(_ input: [UInt8], maximumDepth: Int = maximumDepth) throws(BastionError) -> JSONValue {
-        var parser = JSONParser(input, maximumDepth)
+    package static func parse(
+        _ input: [UInt8], maximumDepth: Int = maximumDepth, maximumValues: Int = .max
+    ) throws(BastionError) -> JSONValue {
+        var parser = JSONParser(input, maximumDepth, maximumValues)
         // The mark that editors on Windows put before a text.
         if input.starts(with: [0xEF, 0xBB, 0xBF]) { parser.position = 3 }
         parser.skipSpace()
@@ -28,6 +33,8 @@ package struct JSONParser {
 
     private mutating func value(depth: Int) throws(BastionError) -> JSONValue {
         guard depth <= maximumDepth else { throw error("nested deeper than \(maximumDepth)") }
+        valueCount += 1
+        guard valueCount <= maximumValues else { throw error("more than \(maximumValues) values") }
         switch peek {
         case UInt8(ascii: "{"): return try object(depth: depth)
         case UInt8(ascii: "["): return try array(depth: depth)
