@@ -16,6 +16,12 @@ import Testing
         #expect(settings.options == ["sslmode": "disable"])
     }
 
+    @Test(arguments: ["host=/tmp pasword=hidden", "postgresql://localhost?pasword=hidden"])
+    func `K14 an unknown parameter is named, and its value is not`(dsn: String) {
+        let problem = #expect(throws: ConnectionSettings.Problem.self) { try ConnectionSettings(parsing: dsn) }
+        #expect(problem?.reason == "the installed libpq knows no connection parameter \"pasword\"")
+    }
+
     @Test func `K14 the URI form is read as libpq reads it`() throws {
         let settings = try ConnectionSettings(parsing: "postgresql://me:p%40ss@[fd00::1]:5435/app?connect_timeout=3")
         #expect(settings.host == "fd00::1")

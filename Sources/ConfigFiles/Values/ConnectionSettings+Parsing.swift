@@ -13,8 +13,14 @@ extension ConnectionSettings {
         guard !ConnectionSettings.hasAmbiguousLogin(text) else {
             throw Problem(reason: "write \"@\" as %40 and \"?\" as %3F in a user name, password or parameter")
         }
-        // Safety: libpq's own message is not requested, because it can quote the password.
-        guard !text.utf8.contains(0), let parsed = PQconninfoParse(text, nil) else {
+        var message: UnsafeMutablePointer<CChar>?
+        defer { PQfreemem(message) }
+        guard !text.utf8.contains(0), let parsed = PQconninfoParse(text, &message) else {
+            // Safety: libpq's message can quote the password, so only a name is taken from it, and none that may be part of a secret.
+            let unknown = message.flatMap { String(cString: $0).prefixMatch(of: /invalid [\w ]+(?:option|parameter:) "([a-z_]+)"/) }
+            if let name = unknown?.1, !ConnectionSettings.secretKeys.contains(where: { text.contains($0) }) {
+                throw Problem(reason: "the installed libpq knows no connection parameter \"\(name)\"")
+            }
             throw Problem(reason: "write keyword=value pairs or a postgresql:// address, with parameters that the installed libpq knows")
         }
         defer { PQconninfoFree(parsed) }
