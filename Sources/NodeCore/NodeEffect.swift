@@ -8,7 +8,7 @@ package enum NodeEffect: Sendable {
     case persist(PersistBatch)
     case send(to: MemberID, PeerMessage, lane: Lane)
     case act(id: UInt64, PostgresAction)
-    case startStandby
+    case startStandby(mayReplaceGuard: Bool)
     case startInPlace(FencingToken)
     /// Have the guard take over the server that runs in the data directory (AG5).
     case adopt(AdoptionRequest.Role)

@@ -304,7 +304,6 @@ import Testing
                     silent: [], lastKnownPrimaryLSN: nil, chosen: at(2, 900), provenZero: true, bytesMax: 0)
             ]
             var appointed = report("b", .replica, lsn: 900)
-            appointed.acknowledgesWhenServing = true
             bench.context.facts?.server?.receivedLSN = LSN(900)
             change(bench, &appointed)
             bench.context.leaderReport = ClusterReport(
@@ -314,7 +313,6 @@ import Testing
             return bench.jobs.contains { if case .applySettings(let new) = $0 { new.upstream?.node == name("b") } else { false } }
         }
         #expect(follows { _, _ in })
-        #expect(!follows { _, report in report.acknowledgesWhenServing = nil }, "a released version confirms from the promotion on")
         #expect(!follows { bench, _ in bench.context.pledgedBallot = FencingToken(3) }, "SE3")
         #expect(!follows { bench, _ in bench.context.facts?.server?.receivedLSN = LSN(901) }, "it has more than the appointed node")
     }

@@ -29,6 +29,7 @@ import Testing
         let settings = ["wal_level": "logical", "search_path": "shop"]
         _ = try #require(bench.ask("a", .patchPostgresParameters(expectedVersion: nil, set: settings, unset: []))).get()
         #expect(bench.state("a").postgresParameters?.values == settings)
+        #expect(bench.state("a").cluster?.programs == 3, "1.2.0 runs no scheduled operation without it")
         #expect(try #require(bench.ask("a", .finalizeUpgrade)).get().alreadySo)
     }
 

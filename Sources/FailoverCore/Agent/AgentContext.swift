@@ -66,6 +66,10 @@ package struct AgentContext: Sendable {
         guard let status = guardStatus, status.state == .fenced else { return false }
         return status.token == state.primary?.token
     }
+    /// Nobody waits for this node's server, so an outdated guard may exit before it starts. An assignment names one guard (LE5).
+    package var mayReplaceGuard: Bool {
+        state.operation == nil && (state.isStandby || state.primary.map { $0.phase == .serving && $0.node != me } ?? false)
+    }
     /// The lineage that local data is compared with.
     package var lineage: Lineage? { state.servedLineage }
 }

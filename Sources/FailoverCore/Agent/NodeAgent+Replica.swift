@@ -51,7 +51,7 @@ extension NodeAgent {
     mutating func followAppointed(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep]? {
         guard let operation = c.state.operation, operation.kind == .failover || operation.kind == .switchover, c.state.barrier == nil,
             primary.token >= max(c.pledgedBallot, memory.pledge.wantedBallot), let upstream = c.state.endpoint(of: primary.node),
-            let appointed = c.report(of: primary.node), appointed.memberID == primary.memberID, appointed.acknowledgesWhenServing == true,
+            let appointed = c.report(of: primary.node), appointed.memberID == primary.memberID,
             let server = c.server, server.isInRecovery, let proof = c.state.certificates.last(where: { $0.newToken == primary.token }),
             server.end <= proof.chosen, !c.usesArchiveOnly
         else { return nil }

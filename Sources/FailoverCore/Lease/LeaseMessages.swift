@@ -9,7 +9,7 @@ package struct LeaseRequest: Sendable, Codable, Hashable {
     package var guardIncarnation: GuardIncarnation
     package var daemon: DaemonIncarnation
     package var sequence: UInt64
-    /// RA17: whether the holder's last successful renewal needed another member. Versions before 1.2.0 do not send this.
+    /// RA17: whether the holder's last successful renewal needed another member.
     package var wasRenewedByRelay: Bool?
 
     package init(

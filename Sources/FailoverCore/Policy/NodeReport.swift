@@ -50,7 +50,7 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var number: UInt64?
     /// The last report of the leader that this node has; for the leader alone.
     package var heard: UInt64?
-    /// SE8: appointed, its server confirms no commit before it serves, whoever streams from it. nil from a member that does not keep to that.
+    /// SE8: appointed, its server confirms no commit before it serves, whoever streams from it. Always true; 1.2.0 reads it.
     package var acknowledgesWhenServing: Bool?
     /// Appointed, and `hooks.before_promotion` has not answered yet; the node itself limits that time. nil otherwise.
     package var awaitsPromotionHook: Bool?

@@ -54,7 +54,7 @@ package enum ClusterCommand: Sendable, Codable, Hashable {
     case initCluster(id: ClusterID, epoch: UInt32, name: String, leaseMilliseconds: Int64, level: UInt32? = nil)
     /// To `FeatureLevel.proof`: members must prove the cluster secret; never taken back.
     case raiseFeatures(to: UInt32)
-    /// Never proposed; it is in the logs that versions up to 1.2.0 wrote.
+    /// Sets `ClusterIdentity.programs`, which version 1.2.0 reads beside the feature level; never taken back.
     case requirePrograms(level: UInt32)
     /// Its content is secret.
     case setAuthority(AuthorityOffer)

@@ -2,7 +2,7 @@ import ClusterModel
 
 /// Why a command was proposed, where a later decision depends on it.
 ///
-/// Below `FeatureLevel.recordedCauses` every member must encode the same state as version 1.1.0, which has no such fields. Only then
+/// Below `FeatureLevel.recordedCauses` a log must replay to the same state as in version 1.1.0, which has no such fields. Only then
 /// is the cause looked up in the decision records, as that version does.
 extension ClusterState {
     /// DE3, DE4: this failover replaces a primary whose server or disk hangs.

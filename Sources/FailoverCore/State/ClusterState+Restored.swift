@@ -130,7 +130,7 @@ extension ClusterState {
         leases.generation = leases.generation.map { $0 + 1 }
         // SE2: no commit was acknowledged under this cluster yet. The policy stays; the first primary brings the first rule.
         synchronous.rules = []
-        if synchronous.mode != .off, featureLevel >= FeatureLevel.recordedCauses { synchronous.isInterrupted = true }
+        if synchronous.mode != .off { synchronous.isInterrupted = true }
         synchronous.mode = .off
         synchronous.modeUntilSettled = nil
         synchronous.generation += 1

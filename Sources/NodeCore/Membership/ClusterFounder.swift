@@ -22,6 +22,8 @@ enum ClusterFounder {
         }
         // RA20: every admitted member supports it, so nobody is asked. Safety: the policy assumes this level.
         if state.featureLevel < FeatureLevel.floor { return Step(command: .finalizeUpgrade(level: FeatureLevel.floor), rules: ["RA20"]) }
+        // After a rollback, 1.2.0 takes tags and runs scheduled operations only if this is set too.
+        if state.cluster?.programs == nil { return Step(command: .requirePrograms(level: FeatureLevel.archiveSettings), rules: ["RA20"]) }
         if let wanted = settings.standbyUpstream, mayFollow(state: state), state.standby?.upstream != wanted {
             return Step(command: .followCluster(wanted), rules: ["D1"])
         }

@@ -83,9 +83,9 @@ package final class GuardLink: @unchecked Sendable {
     /// Does not wait for the guard, and hands over to no thread: a lease is renewed three times a second.
     package func order(_ order: GuardOrder) { queue.sync { _ = client?.send(order) } }
 
-    package func startServer(inPlace token: FencingToken?) {
+    package func startServer(inPlace token: FencingToken?, mayReplaceGuard: Bool) {
         queue.async {
-            guard !self.isStarting, !self.replaceOutdatedGuard() else { return }
+            guard !self.isStarting, !(mayReplaceGuard && self.replaceOutdatedGuard()) else { return }
             self.isStarting = true
             let server = self.server
             Task {
