@@ -60,7 +60,17 @@ import Testing
         let moved = sim.run(atMost: seconds(20)) { sim.primary.map { $0.name != first.name && $0.postgres.isWritable } ?? false }
         #expect(moved, "\(sim.story.last(30).joined(separator: "\n"))")
         sim.run(for: milliseconds(Double(seed) * 100))
-        try expectReplaced(sim)
+        let second = try #require(sim.primary)
+        let fork = try #require(sim.checks.newestState.timelines.last?.forkLSN)
+        let survivors = sim.machines.filter { $0.name != first.name && $0.name != second.name }
+        guard survivors.allSatisfy({ $0.postgres.endOfWAL < fork }) else { return try expectReplaced(sim) }
+        // SE4: only the two lost machines have the WAL before the fork, which may hold acknowledged commits.
+        second.crash()
+        #expect(!sim.run(atMost: seconds(20)) { survivors.contains { $0.postgres.isWritable } })
+        second.boot()
+        #expect(sim.run(atMost: seconds(60)) { sim.primary?.postgres.isWritable == true })
+        if let primary = sim.primary { sim.judgeCommits(on: primary) }
+        #expect(sim.checks.violation == nil)
     }
 
     private func cluster(_ seed: Int, nodes: Int? = nil) -> Simulation {
