@@ -73,7 +73,7 @@ def test_older_member_is_refused(lab, cluster):
     behind.start(released.install(lab, "d4b8510"))
     for node in upgraded:
         node.start()
-    wait("the member is told what to do", 60, lambda: "to 1.2.0 first" in behind.log.read_text())
+    wait("the log says what to do", 60, lambda: all("to 1.2.0 first" in node.log.read_text() for node in upgraded))
     wait_for_level(upgraded, FLOOR)
     expect(not data(behind, "state", "export")["raft"].get("leader"), f"{behind.name} follows a Raft leader")
 
