@@ -278,7 +278,7 @@ let package = Package(
             dependencies: [
                 "Backups", "Diagnostics", "Host", "LocalNode", "LocalSandbox", "NodeDaemon", "PatroniMigration", "Recovery", "RunbookHost",
                 "FailoverCore", "ClusterModel", "BackupArchive", "Guard", "NodeCore", "Operations", "RaftCore", "RaftIO",
-                "Secrecy", "ProxyServer", "AccessRules", "PostgresControl", nio("NIOCore"), nio("NIOPosix"),
+                "Secrecy", "ProxyServer", "AccessRules", "PostgresControl", "Waiting", nio("NIOCore"), nio("NIOPosix"),
             ],
             swiftSettings: quick),
         .testTarget(
