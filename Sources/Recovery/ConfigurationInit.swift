@@ -77,7 +77,6 @@ package struct ConfigurationInit: Sendable {
                 "version": "1", "cluster.name": "main", "node.name": name, "node.address": address, "raft.bootstrap": "\(bootstraps)",
                 "api.auth_token_file": Paths.enclosingDirectory(of: file) + "/api-token",
             ])
-        if bootstraps { values["proxy.move_sessions"] = "true" }
         if let found, values["postgresql.data_dir"] == nil {
             values["postgresql.bin_dir"] = found.binDirectory
             values["postgresql.data_dir"] = found.dataDirectory

@@ -9,7 +9,7 @@ from protocol import Connection
 
 USER, PASSWORD, DATABASE = "app", "app-password", "shop"
 LOAD_BALANCERS = "127.99.0.0/16"
-PROXY_SETTINGS = f"move_sessions: true, load_balancers: [{LOAD_BALANCERS}], "
+PROXY_SETTINGS = f"load_balancers: [{LOAD_BALANCERS}], "
 DEFAULT_RULES = ["host all all all scram-sha-256"]
 
 

@@ -11,7 +11,7 @@ from deployment import PASSWORD, USER
 from Lab import Failure, expect
 from Lab.loopback import send, wait
 from Lab.wire import SQLError
-from protocol import message, string
+from protocol import Connection, message, string
 
 MOVES, ENDS = "moves", "ends"
 BIGINT_OID = 20
@@ -21,6 +21,7 @@ SCHEMA = [
     f"SET ROLE {USER}",
     "CREATE SCHEMA sales",
     "CREATE TABLE notes (note text)",
+    "CREATE SEQUENCE counter",
     "CREATE FUNCTION choose_tenant(id text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN PERFORM set_config('app.tenant', id, false); END $$",
 ]
 
@@ -81,6 +82,10 @@ CASES = [
     Case("app.tenant by a bound parameter", MOVES, [bind_tenant], "SHOW app.tenant", "7"),
     Case("app.tenant in a PL/pgSQL function", MOVES, ["SELECT choose_tenant('7')"], "SHOW app.tenant", "7"),
     Case("a computed name", ENDS, ["SELECT set_config('app.' || 'tenant', '7', false)"]),
+    Case("dynamic SQL", ENDS, ["DO $$ BEGIN EXECUTE lower('SET unseen.name = 7'); END $$"]),
+    Case("pg_backend_pid", ENDS, ["SELECT pg_backend_pid()"]),
+    Case("currval", ENDS, ["SELECT nextval('counter'), currval('counter')"]),
+    Case("nextval", MOVES, ["SELECT nextval('counter')"], "SELECT nextval('counter') > 0", "t"),
     Case("a non-ASCII name in UTF8", MOVES, ["SET app.übung = '7'"], "SELECT current_setting('app.übung', true)", "7"),
     Case("a non-ASCII value in LATIN1", MOVES, ["SET client_encoding = LATIN1", "SET app.tenant = 'ü'"], "SHOW app.tenant", "ü"),
     Case("a non-ASCII name in LATIN1 that is valid UTF-8 too", ENDS, ["SET client_encoding = LATIN1", "SET app.übung = '7'"],
@@ -123,28 +128,61 @@ def expect_forecast(deployment):
     expect({"reason": "it listens on a channel", "sessions": 1} in account["reasons"], f"the dry run says {account}")
 
 
+# What a database contains, and why its sessions end although they have not used it; None if they move.
+DATABASES = [
+    ("CREATE EXTENSION hstore; CREATE TYPE span AS RANGE (SUBTYPE = float8); CREATE AGGREGATE total (int) (SFUNC = int4pl, STYPE = int)",
+     None),
+    ("CREATE EXTENSION isn", 'extension "isn" of its database'),
+    ("CREATE FUNCTION me() RETURNS int LANGUAGE internal AS 'pg_backend_pid'", 'function "me" of its database'),
+    ("CREATE TABLE logins (pid int DEFAULT pg_backend_pid())", "may have used pg_backend_pid"),
+    ("CREATE FUNCTION login() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN lastval(); END'", "may have used currval or lastval"),
+]
+
+
+def invisible_state(deployment, _options):
+    with contextlib.ExitStack() as stack:
+        sessions = []
+        for number, (schema, _) in enumerate(DATABASES):
+            deployment.sql(f"CREATE DATABASE holds{number}")
+            deployment.sql(schema, database=f"holds{number}")
+            connection = Connection(deployment.nodes[0].writes, user=USER, database=f"holds{number}", password=PASSWORD)
+            sessions.append(stack.enter_context(contextlib.closing(connection)))
+        deployment.wait_for_replicas()
+        deployment.switch_over()
+        for connection, (_, reason) in zip(sessions, DATABASES, strict=True):
+            with pytest.raises(ConnectionError, match=f"57P01.*{reason}") if reason else contextlib.nullcontext():
+                connection.value("SELECT 1")
+    deployment.sql(*(f"DROP DATABASE holds{number} WITH (FORCE)" for number in range(len(DATABASES))))
+
+
+def backend_of(deployment, name):
+    """From outside, because a session that asks for its own does not move."""
+    return int(deployment.sql(f"SELECT pid FROM pg_stat_activity WHERE application_name = '{name}'")[0][0])
+
+
 def chosen_sessions(deployment, _options):
     """Only the listed role moves, with the listed setting. The result, the metrics and the log account for all sessions."""
     deployment.sql(
         f"CREATE ROLE stays LOGIN PASSWORD '{PASSWORD}'", "CREATE UNLOGGED TABLE cache AS SELECT 1",
-        "CREATE FUNCTION run(statement text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN EXECUTE statement; END $$")
-    settings = f"move_roles: [{USER}], custom_settings: [unseen.name], move_despite_unlogged: true"
+        "CREATE FUNCTION dropped() RETURNS text LANGUAGE sql AS $$ SELECT set_config('unseen.name', '7', false) $$")
+    settings = f"proxy: {{move_sessions: false, move_roles: [{USER}], custom_settings: [unseen.name], move_despite_unlogged: true, "
     before = [deployment.metric("proxy_sessions_moved_total", result) for result in ("moved", "ended")]
-    deployment.edit("move_sessions: true", settings)
+    deployment.edit("proxy: {", settings)
     node = deployment.nodes[2]
     try:
         with contextlib.ExitStack() as stack:
             users = (USER, "stays", USER)
             listed, other, slow = (stack.enter_context(contextlib.closing(deployment.connect(node, user))) for user in users)
-            listed.value("SELECT run('SET unseen.name = 7')")
-            backend = int(slow.value("SELECT pg_backend_pid()"))
-            account = switch_over_beside_stopped(deployment, backend)
+            listed.value("SELECT dropped()")
+            deployment.sql("DROP FUNCTION dropped")
+            slow.value("SET application_name = slow")
+            account = switch_over_beside_stopped(deployment, backend_of(deployment, "slow"))
             expect(listed.value("SHOW unseen.name") == "7", "the listed setting has not moved")
             for connection, reason in ((other, "57P01"), (slow, "its state was not read in time")):
                 with pytest.raises(ConnectionError, match=reason):
                     connection.value("SELECT 1")
     finally:
-        deployment.edit(settings, "move_sessions: true")
+        deployment.edit(settings, "proxy: {")
     reasons = {entry["reason"]: entry["sessions"] for entry in account["reasons"]}
     expect(account["moved"] == 1 and reasons == {"moving was off when it began": 1, "its state was not read in time": 1}, f"{account}")
     after = [deployment.metric("proxy_sessions_moved_total", result) for result in ("moved", "ended")]
@@ -172,9 +210,9 @@ def undone_switchover(deployment, _options):
     target = deployment.nodes[primary.number % len(deployment.nodes)]
     with contextlib.ExitStack() as stack:
         sessions = [stack.enter_context(contextlib.closing(deployment.connect(node))) for node in deployment.nodes]
-        for connection in sessions:
-            connection.value("SET work_mem = '7MB'")
-        backends = [connection.value("SELECT pg_backend_pid()") for connection in sessions]
+        for number, connection in enumerate(sessions):
+            connection.value(f"SET work_mem = '7MB'; SET application_name = undone{number}")
+        backends = [backend_of(deployment, f"undone{number}") for number in range(len(sessions))]
         deployment.wait_for_replicas()
         receiver = int(target.ask("SELECT pid FROM pg_stat_wal_receiver"))
         send(receiver, signal.SIGSTOP)
@@ -183,10 +221,10 @@ def undone_switchover(deployment, _options):
         finally:
             send(receiver, signal.SIGCONT)
         expect(done.returncode != 0 and deployment.primary() is primary, f"the switchover was not undone: {done.stdout} {done.stderr}")
-        for connection, backend in zip(sessions, backends, strict=True):
+        for number, connection in enumerate(sessions):
             found = connection.value("SHOW port"), connection.value("SHOW work_mem")
             expect(found == (str(primary.port), "7MB"), f"after the undo, a session has port and work_mem {found}")
-            expect(connection.value("SELECT pg_backend_pid()") != backend, f"the primary was never stopped: {done.stderr}")
+            expect(backend_of(deployment, f"undone{number}") != backends[number], f"the primary was never stopped: {done.stderr}")
     deployment.wait_until_healthy()
     return f"{len(sessions)} sessions returned to {primary.name}"
 

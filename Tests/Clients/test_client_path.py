@@ -1,4 +1,4 @@
-"""The client path of a new three-node cluster with `proxy.move_sessions`: real drivers, TLS, access rules and session state."""
+"""The client path of a new three-node cluster: real drivers, TLS, access rules and session state."""
 
 import random
 from types import SimpleNamespace
@@ -17,11 +17,11 @@ from pgbouncer import documented_configuration
 from Postgres import servers
 from proxy_process import proxy_process
 from random_sessions import random_sessions
-from session_state import chosen_sessions, session_state, undone_switchover
+from session_state import chosen_sessions, invisible_state, session_state, undone_switchover
 
 pytestmark = [loopback, pytest.mark.clients, without_backups_and_runbooks, *needs_postgres(18)]
 ACCESS_PARTS = [connection_strings, differential, client_identity, certificates, client_certificates, tls_limits]
-MOVE_PARTS = [session_state, chosen_sessions, switchovers, daemon_restarts]
+MOVE_PARTS = [session_state, invisible_state, chosen_sessions, switchovers, daemon_restarts]
 
 
 def run_parts(lab, parts, is_short, seed):

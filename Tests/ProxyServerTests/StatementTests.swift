@@ -11,21 +11,27 @@ import Testing
         ("SET app.Übung = 1", ["app.Übung"]), ("SELECT pg_catalog.set_config('A.b'::text, $1, false)", ["a.b"]),
         ("SELECT current_setting($x$a.b$x$, true), current_setting('jit')", ["a.b"]), ("SELECT set_config(k, f(v, 1), true)", []),
         ("DO 'BEGIN PERFORM set_config(''a.b'', ''1'', false); END'", ["a.b"]),
-        ("DO $$ BEGIN IF x THEN SET a.b = 1; END IF; EXECUTE 'SET c.d = ' || v; EXECUTE 'SET ROLE ' || r; END $$", ["a.b", "c.d"]),
+        ("DO $$ BEGIN IF x THEN SET a.b = 1; END IF; EXECUTE format('SET c.d = %L', v); EXECUTE 'SET ROLE r'; END $$", ["a.b", "c.d"]),
         ("SELECT E'\\''; SET a.b = 1 -- ; SET c.d = 1", ["a.b"]), ("SELECT 1--1\n;SET a.b = 1/1", ["a.b"]),
     ]
     private static let harmless: [String] = [
         "SELECT 'page load'", "UPDATE game SET seed = 5", "INSERT INTO t VALUES ('; SET seed = 1; LOAD ''x'';', $$ setseed(1) $$)",
         "UPDATE t SET a.b = 1", "INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET n = 'SET %s'", "SELECT load 'x' /* setseed(1) */",
-        "DO $$ BEGIN EXECUTE 'UPDATE ' || t || ' SET ' || c; EXECUTE concat('UPDATE ', t, ' SET ', c); END $$",
-        "DO $$ BEGIN EXECUTE format('UPDATE t SET %I = 1', k); EXECUTE format('SET LOCAL %s = 1', k); RAISE 'Set % first', k; END $$",
+        "DO $$ BEGIN EXECUTE format('SELECT a FROM %I WHERE b = $1', lower(t)) INTO x USING y; RAISE 'cannot execute it'; END $$",
+        "EXECUTE twice(21)", "SELECT 'pg_backend_pid()', nextval('s')",
+        "DO $$ BEGIN EXECUTE format('UPDATE t SET %I = 1', k); EXECUTE format('SET LOCAL %I = 1', k); RAISE 'Set % first', k; END $$",
         "CREATE FUNCTION f() RETURNS void LANGUAGE sql AS $$ SELECT setseed(1) $$",
     ]
     private static let immovable: [(String, SQLFindings.Obstacle)] = [
         ("SELECT set_config($1, $2, $3)", .computedSetting), ("SELECT set_config('app.' || k, v, false)", .computedSetting),
         ("DO $$ BEGIN EXECUTE format('SET app.%I = 1', k); END $$", .computedSetting),
-        ("DO $$ BEGIN EXECUTE concat('SET app.', k); END $$", .computedSetting),
-        ("DO $b$ BEGIN EXECUTE $$SET $$ || k; END $b$", .computedSetting),
+        ("DO $$ BEGIN EXECUTE concat('SET app.', k); END $$", .dynamicSQL),
+        ("DO $b$ BEGIN EXECUTE $$SET $$ || k; END $b$", .dynamicSQL),
+        ("DO $$ BEGIN EXECUTE 'TABLE ' || t; END $$", .dynamicSQL), ("DO $$ BEGIN EXECUTE format('TABLE %s', t); END $$", .dynamicSQL),
+        ("DO $$ BEGIN EXECUTE format('SELECT %I (1)', f); END $$", .dynamicSQL), ("SELECT query_to_xml($1, true, true, '')", .dynamicSQL),
+        ("DO $$ BEGIN EXECUTE format('DO %L', c); END $$", .dynamicSQL),
+        ("DO $$ BEGIN EXECUTE format('TABLE %I', t) || c; END $$", .dynamicSQL),
+        ("SELECT pg_catalog.pg_backend_pid()", .identity), ("SELECT CURRVAL('s')", .sequenceValue), ("SELECT lastval()", .sequenceValue),
         ("DO $$ BEGIN EXECUTE format('SELECT set_config(%L, v, false)', k); END $$", .computedSetting),
         ("SELECT setseed(0.5)", .seed), ("SET SEED TO 1", .seed), ("SELECT 1; LOAD 'auto_explain'", .library),
         ("SELECT dblink_connect('other')", .dblink), ("SELECT pg_replication_origin_session_setup('o')", .origin),
@@ -78,6 +84,23 @@ import Testing
         #expect(watcher.doubt?.contains("a.unknown") == true)
     }
 
+    @Test(arguments: [
+        ("SELECT pg_backend_pid()", true), ("DO $$ BEGIN PERFORM lastval(); EXCEPTION WHEN OTHERS THEN END $$", true),
+        ("SELECT lastval()", false),
+    ])
+    func `PX15 a moved session ends before it reads a value that has changed without an error`(sql: String, ends: Bool) {
+        let watcher = StatementWatcher(reported: ReportedParameters())
+        watcher.noteMove(compared: [], hasUnnamedStatement: false)
+        watcher.see(Wire.query(sql))
+        #expect((watcher.doubt != nil) == ends)
+    }
+
+    @Test func `PX15 a call through the fast-path interface is an obstacle`() {
+        let watcher = StatementWatcher(reported: ReportedParameters())
+        watcher.see(Wire.message("F", Wire.int32(2026) + [0, 0, 0, 0, 0, 0]))
+        #expect(watcher.findings.obstacle == .fastPath)
+    }
+
     @Test func `PX15 an unnamed statement that has not moved matters only if it is used again`() {
         for replaces in [true, false] {
             let watcher = StatementWatcher(reported: ReportedParameters())
@@ -118,6 +141,13 @@ import Testing
         pipelined.see(encoding: encoding)
         for watcher in [plain, pipelined] { #expect(watcher.findings.obstacle == (ends ? .encoding : nil)) }
         #expect((moved.doubt != nil) == ends)
+    }
+
+    @Test(arguments: [true, false])
+    func `PX15 an encoding that is set within a pipeline is unknown until its end`(isSynced: Bool) {
+        let watcher = watcher(encoding: "UTF8")
+        watcher.see(parse("", "SET client_encoding = LATIN1") + (isSynced ? Wire.message("S", []) : []) + parse("", "SET app.Übung = 1"))
+        #expect(watcher.findings.obstacle == (isSynced ? nil : .encoding))
     }
 
     @Test(arguments: [("SELECT 'Übung'", true), ("SELECT 'exercise'", false)])

@@ -10,7 +10,10 @@ struct SQLFindings: Equatable {
         case library = "loaded a library"
         case dblink = "opened a dblink connection"
         case origin = "set up a replication origin"
-        case dynamicSQL = "run dynamic SQL while settings are read by computed names"
+        case dynamicSQL = "run dynamic SQL"
+        case identity = "used pg_backend_pid or inet_client_port"
+        case sequenceValue = "used currval or lastval"
+        case fastPath = "called a function through the fast-path interface"
         case tooLong = "run code that is too long to examine"
         case encoding = "sent SQL that the proxy may misread in its client encoding"
     }
@@ -21,6 +24,13 @@ struct SQLFindings: Equatable {
         var index: Int
         var isRead: Bool
     }
+
+    /// Functions that leave such state behind, read it, or run SQL that they get as a string.
+    static let obstacleFunctions: [(name: String, obstacle: Obstacle)] = [
+        ("setseed", .seed), ("dblink_connect", .dblink), ("dblink_connect_u", .dblink), ("pg_replication_origin_session_setup", .origin),
+        ("pg_backend_pid", .identity), ("inet_client_port", .identity), ("currval", .sequenceValue), ("lastval", .sequenceValue),
+        ("query_to_xml", .dynamicSQL), ("query_to_xml_and_xmlschema", .dynamicSQL), ("ts_stat", .dynamicSQL), ("ts_rewrite", .dynamicSQL),
+    ]
 
     /// Limit: of each set.
     static let nameLimit: Int = 256
@@ -38,11 +48,13 @@ struct SQLFindings: Equatable {
     private(set) var read: Set<SettingName> = []
     var bound: [BoundName] = []
     var readsComputedName: Bool = false
-    var runsDynamicSQL: Bool = false
     var obstacle: Obstacle?
+    /// It reads a value that a move changes without an error, so it is unsafe even in a session that runs it first after its move.
+    var changedByMove: Obstacle?
     /// `hash` of each name before a parenthesis. More than `callLimit` stand for every function.
     private(set) var calls: Set<UInt64> = []
     var changesLiterals: Bool = false
+    var changesEncoding: Bool = false
     /// The value of a literal may depend on the time zone or the date style, or on the time at which it is parsed.
     var hasSettingDependentLiteral: Bool = false
     var hasClockLiteral: Bool = false
@@ -60,6 +72,7 @@ struct SQLFindings: Equatable {
         let name: SettingName = spelled.map(SQLLexer.lowercased)
         guard name.contains(UInt8(ascii: ".")) else {
             if !isRead, name.elementsEqual("seed".utf8) { obstacle = .seed }
+            if !isRead, name.elementsEqual("client_encoding".utf8) || name.elementsEqual("names".utf8) { changesEncoding = true }
             if !isRead, Self.literalSettings.contains(name) { changesLiterals = true }
             return
         }
@@ -89,7 +102,7 @@ struct SQLFindings: Equatable {
         for name in other.read where !read.contains(name) { note(name: name, isRead: true) }
         for call in other.calls { note(call: call) }
         readsComputedName = readsComputedName || other.readsComputedName
-        runsDynamicSQL = runsDynamicSQL || other.runsDynamicSQL
+        changedByMove = changedByMove ?? other.changedByMove
         hasClockLiteral = hasClockLiteral || other.hasClockLiteral
         hasEscapeAfterNonASCII = hasEscapeAfterNonASCII || other.hasEscapeAfterNonASCII
         obstacle = obstacle ?? other.obstacle

@@ -25,6 +25,10 @@ struct SQLScanner {
     /// Limit: bytes that are read between two examinations.
     private static let pieceSize: Int = 16_384
 
+    private static let obstacleCalls: [(call: UInt64, obstacle: SQLFindings.Obstacle)] = SQLFindings.obstacleFunctions.map {
+        (SQLFindings.hash($0.name.utf8), $0.obstacle)
+    }
+
     private let source: Source
     private let depth: Int
     private var lexer: SQLLexer
@@ -71,7 +75,7 @@ struct SQLScanner {
             case .string: examineString(at: index)
             case .parameter, .symbol: break
             }
-            if source.isCode, isWord("execute", at: index) { findings.runsDynamicSQL = true }
+            if case .code = source, isWord("execute", at: index), !isSpelledOut(at: index + 1) { findings.obstacle = .dynamicSQL }
         }
     }
 
@@ -111,12 +115,14 @@ struct SQLScanner {
     // MARK: Calls
 
     private mutating func examineCall(at index: Int) {
-        findings.note(call: SQLFindings.hash(lexer.text[lexer.tokens[index].range]))
+        let call: UInt64 = SQLFindings.hash(lexer.text[lexer.tokens[index].range])
+        findings.note(call: call)
         if isName("set_config", at: index) { examineArgument(at: index + 2, isRead: false) }
         if isName("current_setting", at: index) { examineArgument(at: index + 2, isRead: true) }
-        if isName("setseed", at: index) { findings.obstacle = .seed }
-        if isName("dblink_connect", at: index) || isName("dblink_connect_u", at: index) { findings.obstacle = .dblink }
-        if isName("pg_replication_origin_session_setup", at: index) { findings.obstacle = .origin }
+        guard let obstacle = Self.obstacleCalls.first(where: { $0.call == call })?.obstacle else { return }
+        findings.obstacle = obstacle
+        // Code can catch the error of a `currval` without a value.
+        if obstacle == .identity || (obstacle == .sequenceValue && source.isCode) { findings.changedByMove = obstacle }
     }
 
     private mutating func examineArgument(at index: Int, isRead: Bool) {
@@ -143,15 +149,37 @@ struct SQLScanner {
     }
 
     private func endsWithTrue(argumentsAt first: Int) -> Bool {
+        closingParenthesis(argumentsAt: first).map { isWord("true", at: $0 - 1) && isSymbol(",", at: $0 - 2) } ?? false
+    }
+
+    private func closingParenthesis(argumentsAt first: Int) -> Int? {
         var depth: Int = 0
-        for index in first..<max(first, min(lexer.tokens.count, first + Self.reach - 2)) {
+        for index in first..<max(first, min(lexer.tokens.count, first + Self.reach - 5)) {
             depth += isSymbol("(", at: index) ? 1 : isSymbol(")", at: index) ? -1 : 0
-            if depth < 0 { return isWord("true", at: index - 1) && isSymbol(",", at: index - 2) }
+            if depth < 0 { return index }
         }
-        return false
+        return nil
     }
 
     // MARK: Strings
+
+    /// Whether the command of an `EXECUTE` is one literal, or a `format` that fills only names and values into one.
+    private func isSpelledOut(at first: Int) -> Bool {
+        let isFormat: Bool = isWord("format", at: first) && isSymbol("(", at: first + 1)
+        guard let literal = token(at: isFormat ? first + 2 : first), literal.kind == .string, !literal.isInexact,
+            !isFormat || isSymbol(",", at: first + 3), let last = isFormat ? closingParenthesis(argumentsAt: first + 2) : first,
+            isSymbol(";", at: last + 1) || ["into", "using", "loop"].contains(where: { isWord($0, at: last + 1) })
+        else { return false }
+        let text: [UInt8] = lexer.text[literal.range].filter { $0 > 32 }.map(SQLLexer.lowercased)
+        guard !text.starts(with: "do".utf8), !text.indices.contains(where: { text[$0...].starts(with: "execute".utf8) }) else {
+            return false
+        }
+        // A name before a parenthesis may be that of any function.
+        return !isFormat
+            || text.split(separator: UInt8(ascii: "%"), omittingEmptySubsequences: false).dropFirst().allSatisfy {
+                $0.starts(with: "l".utf8) || ($0.starts(with: "i".utf8) && !$0.starts(with: "i(".utf8))
+            }
+    }
 
     private mutating func examineString(at index: Int) {
         let token: SQLLexer.Token = lexer.tokens[index]
@@ -172,7 +200,6 @@ struct SQLScanner {
             let continues: Bool = isSymbol("|", at: index - 1) || isSymbol(",", at: index - 1)
             let isMessage: Bool = ["raise", "debug", "log", "info", "notice", "warning", "exception"].contains { isWord($0, at: index - 1) }
             inner = Self.findings(of: text + [UInt8(ascii: "%")], source: .dynamic(isBeginning: !continues && !isMessage), depth: depth + 1)
-            inner.runsDynamicSQL = false
         }
         findings.add(inner)
         findings.prepares = findings.prepares || inner.prepares

@@ -37,6 +37,8 @@ final class StatementWatcher {
     private var unnamedFindings: SQLFindings = SQLFindings()
     private var boundNames: [[UInt8]: [SQLFindings.BoundName]] = [:]
     private var hasSeenError: Bool = false
+    /// The server reports a new client encoding only after the next Sync, and not at all if it has been reset by then.
+    private var isEncodingUnreported: Bool = false
     /// The beginning of the message that is passing, in each direction.
     private var request: [UInt8] = []
     private var answer: [UInt8] = []
@@ -113,6 +115,12 @@ final class StatementWatcher {
         case Message.Frontend.bind, Message.Frontend.describe, Message.Frontend.close:
             guard isUnnamedLost || !boundNames.isEmpty else { return }
             keep(piece)
+        case Message.Frontend.sync:
+            isEncodingUnreported = false
+            return
+        case Message.Frontend.functionCall:
+            findings.obstacle = .fastPath
+            return
         default: return
         }
         guard isLast else { return }
@@ -147,6 +155,7 @@ final class StatementWatcher {
             if kind == Message.Frontend.parse { noteParse(found) } else { (unnamed, isUnnamedLost) = (.none, false) }
             if found.prepares, found.hasSettingDependentLiteral { hasPreparedLiteral = true }
             add(found)
+            if kind == Message.Frontend.query { isEncodingUnreported = false }
         case Message.Frontend.bind: noteBind()
         case Message.Frontend.describe: if request.starts(with: [UInt8(ascii: "S"), 0]) { noteUseOfUnnamed() }
         default: if request.first == UInt8(ascii: "S") { boundNames[Array(request.dropFirst().prefix { $0 != 0 })] = nil }
@@ -199,11 +208,15 @@ final class StatementWatcher {
         for name in found.changed where !findings.changed.contains(name) { onNewName(name) }
         for name in found.read where !findings.read.contains(name) { onNewName(name) }
         findings.add(found)
-        let mayBeMisread = found.mayBeMisread(clientEncoding: reported.clientEncoding)
+        // An unknown encoding counts as one of the worst.
+        let mayBeMisread = found.mayBeMisread(clientEncoding: isEncodingUnreported ? "SJIS" : reported.clientEncoding)
+        if found.changesEncoding { isEncodingUnreported = true }
         if mayBeMisread { findings.obstacle = .encoding }
         guard let compared else { return }
         if mayBeMisread {
             doubt = "it has \(SQLFindings.Obstacle.encoding.rawValue), after its move to the new primary"
+        } else if let changed = found.changedByMove {
+            doubt = "it has \(changed.rawValue), after its move to the new primary"
         } else if found.readsComputedName {
             doubt = "it reads a setting whose name is computed, which may not have moved to the new primary"
         } else if let name = found.read.first(where: { !compared.contains($0) && !findings.changed.contains($0) }) {
