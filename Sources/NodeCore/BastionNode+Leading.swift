@@ -5,8 +5,7 @@ import RaftCore
 /// What a leader does beyond consensus: policy, membership, placement.
 extension BastionNode {
     mutating func lead() {
-        guard isReadyLeader, let ledger else { return }
-        guard foundCluster() else { return }
+        guard isReadyLeader, let ledger, foundCluster() else { return }
         progressMembership()
         handOverOnStall()
         guard mayDecide else { return }
@@ -16,6 +15,8 @@ extension BastionNode {
         if let ballot = decisions.latest.pledgeBallot { askForPledges(ballot) }
         if let command = decisions.latest.command {
             carry(command, context)
+        } else if let command = decisions.aligner.command(state: state, reports: reports.byNode, now: now) {
+            proposeBlockingPolicy(command, rules: ["SE13"])
         } else if !proposeAuthority(), !carryOutPlans() {
             considerPlacement()
         }
@@ -65,9 +66,8 @@ extension BastionNode {
 
     /// - Returns: Whether the leader may go on.
     private mutating func foundCluster() -> Bool {
-        guard let step = ClusterFounder.nextStep(state: state, identity: identity, settings: policy.settings) else {
-            return state.cluster != nil
-        }
+        let step: ClusterFounder.Step? = ClusterFounder.nextStep(state: state, identity: identity, settings: policy.settings)
+        guard let step else { return state.cluster != nil }
         guard !proposals.hasPendingPolicyCommand else { return step.isUpdate }
         proposeBlockingPolicy(step.command, rules: step.rules)
         return false

@@ -6,13 +6,12 @@ import RaftCore
 extension BastionNode {
     mutating func publish() {
         emit(publisher.publish(access: accessUpdate))
-        let routing: RoutingView = routingView
+        let routing: RoutingView = publisher.observe(routing: routingView)
         var table: RoutingTable = routing.table
         if replay.enforcesAccessRules(raft: raft) { table.enforcesAccess = true }
         emit(publisher.publish(route: table))
         emit(publisher.publish(primaryDependencies: routing.primaryDependencies))
-        let members: [NodeRecord] = knownMembers
-        emit(publisher.publish(members: members, localMember: identity.memberID, isRestoring: state.barrier != nil))
+        emit(publisher.publish(members: knownMembers, localMember: identity.memberID, isRestoring: state.barrier != nil))
         // RA14: a snapshot may have a CA that has been rotated since.
         if replay.isComplete(raft: raft) { emit(publisher.publish(authority: state.authority)) }
         let hasHeardOfLeader: Bool = raft.leader != nil || leadership.lastContact != nil
@@ -27,10 +26,11 @@ extension BastionNode {
 
     private var routingView: RoutingView {
         let leads: Bool = raft.role == .leader
+        let splitBrain: Bool = leads ? decisions.latest.splitBrain : freshLeaderReport?.splitBrain ?? false
         return RoutingView(
             state: state, reports: reports.byNode, me: identity.name, holdsLease: agentContext.holdsLease,
-            isCutOff: !leads && leadership.isCutOff(leases: state.leases, now: now),
-            splitBrain: leads ? decisions.latest.splitBrain : freshLeaderReport?.splitBrain ?? false, settings: policy.settings, now: now)
+            isCutOff: !leads && leadership.isCutOff(leases: state.leases, now: now), splitBrain: splitBrain, settings: policy.settings,
+            now: now, freshness: publisher.freshness)
     }
 
     var knownMembers: [NodeRecord] { replay.knownMembers(raft: raft, state: state) }

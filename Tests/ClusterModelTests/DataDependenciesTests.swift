@@ -10,6 +10,14 @@ import Testing
         #expect(own.differences(from: own).isEmpty)
     }
 
+    @Test func `SE13: a setting differs only if both servers have reported it`() {
+        let replica = DataDependencies(systemIdentifier: 1, settings: ["timezone": "GMT", "lc_time": "C"])
+        let primary = DataDependencies(systemIdentifier: 1, settings: ["timezone": "Asia/Tokyo", "lc_time": "C", "xmlbinary": "hex"])
+        #expect(replica.differences(from: primary) == ["setting \"timezone\" differs: 'GMT' here, 'Asia/Tokyo' on the primary"])
+        #expect(DataDependencies(systemIdentifier: 1).differences(from: primary).isEmpty)
+        #expect(replica.differences(from: DataDependencies(systemIdentifier: 1)).isEmpty)
+    }
+
     @Test func `SE13: the values of another major version are not compared`() {
         #expect(own.differences(from: DataDependencies(systemIdentifier: 2, values: ["b": "9"])) == ["files of x are missing"])
         #expect(own.differences(from: nil) == ["files of x are missing"])

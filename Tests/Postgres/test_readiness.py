@@ -159,7 +159,7 @@ def test_reason_of_a_refused_start(lab, settings, reason):
 
 @short
 def test_adoption_shows_its_changes_first(lab):
-    """And the access rules that only the command line names stay in force after a restart."""
+    """And the access rules and settings that only the command line names stay in force after a restart."""
     cluster = lab.cluster(size=1, extra=LONG_LEASE)
     (node,) = cluster.nodes
     node.initdb(settings=node.own_settings + "max_connections = 0x12C\r\nrestore_command = 'fetch --key=hunter2'\n")
@@ -168,9 +168,10 @@ def test_adoption_shows_its_changes_first(lab):
     cluster.run("pg_ctl", "-D", node.data, "-l", node.home / "log", "-o", f"-c hba_file={rules} --work-mem=7MB", "-w", "start")
     preview = node.pgbastion("doctor", "--pre", check=False).stdout
     print(preview)
-    for text in ("wal_sender_timeout changes from 60000ms to 10000ms", "work_mem changes from 7168 to 4096", "restore_command changes"):
+    for text in ("wal_sender_timeout changes from 60000ms to 10000ms", "restore_command changes"):
         expect(text in preview, f"the preview lacks: {text}")
-    expect(not any(text in preview for text in ("hunter2", "max_connections changes", "hba_file changes")), "it shows what it must not")
+    expect(not any(text in preview for text in ("hunter2", "max_connections changes", "hba_file changes", "work_mem")),
+           "it shows what it must not")
     before = dict(query(node.socket, "SELECT name, reset_val FROM pg_settings"))
     cluster.start()
     node.pgbastion("node", "restart", "node1", "--yes")

@@ -13,8 +13,9 @@ extension NodeConfiguration {
         /// About as long as Linux retransmits by default.
         package var deadServerTimeout: Duration = .seconds(900)
         package var replicaMaxLag = SizeValue(bytes: 16 << 20)
+        package var replicaMaxAge: Duration = .seconds(10)
         package var switchoverDrainTimeout: Duration = .seconds(3)
-        package var movesSessions: Bool = false
+        package var movesSessions: Bool = true
         package var movedRoles: [String] = []
         package var movedDatabases: [String] = []
         package var customSettings: [String] = []
@@ -105,6 +106,10 @@ extension ConfigurationKey {
             "proxy.dead_server_timeout", \.proxy.deadServerTimeout, .duration(.seconds(15) ... .seconds(900)),
             "a session ends when its server's machine has been unreachable for this long", .reload),
         Self("proxy.replica_max_lag", \.proxy.replicaMaxLag, .size, "a replica further behind leaves the rotation", .cluster),
+        Self(
+            "proxy.replica_max_age", \.proxy.replicaMaxAge, .duration(.zero ... .seconds(86400)),
+            "a replica that may lack older commits loses its sessions; 0s serves data of any age, also from delayed replicas",
+            [.cluster, .reload]),
         Self(
             "proxy.switchover_drain_timeout", \.proxy.switchoverDrainTimeout, .duration(.zero ... .seconds(30)),
             "how long a switchover waits for open transactions; other sessions are paused meanwhile", [.cluster, .reload]),

@@ -28,6 +28,8 @@ package struct PolicySettings: Sendable, Hashable {
     package var leaseMilliseconds: Int64?
     package var pauseLeaseMilliseconds: Int64 = 30_000
     package var replicaMaxLagBytes: UInt64 = 16 << 20
+    /// PX4; nil: the replica port serves data of any age.
+    package var replicaMaxAge: Duration? = .seconds(10)
     package var restartHoldMilliseconds: Int64 = 60_000
     /// `node.tags` of this node's file, a proposal for the cluster.
     package var tags = NodeTagValues()

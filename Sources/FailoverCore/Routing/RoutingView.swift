@@ -12,10 +12,12 @@ package struct RoutingView: Sendable {
     package var splitBrain: Bool
     package var settings: PolicySettings
     package var now: ClockStamp
+    /// nil: the age of the replicas' data is not judged.
+    package var freshness: ReplicaFreshness?
 
     package init(
         state: ClusterState, reports: [NodeName: TimedReport], me: NodeName, holdsLease: Bool, isCutOff: Bool,
-        splitBrain: Bool, settings: PolicySettings, now: ClockStamp
+        splitBrain: Bool, settings: PolicySettings, now: ClockStamp, freshness: ReplicaFreshness? = nil
     ) {
         self.state = state
         self.reports = reports
@@ -25,6 +27,7 @@ package struct RoutingView: Sendable {
         self.splitBrain = splitBrain
         self.settings = settings
         self.now = now
+        self.freshness = freshness
     }
 
     package var table: RoutingTable {
@@ -38,6 +41,9 @@ package struct RoutingView: Sendable {
         if let site = settings.site {
             let local = table.replicas.map(\.node).filter { state.nodes[$0]?.site == site }
             table.localReplicas = local.isEmpty ? nil : local
+        }
+        for node in state.dataNodes where freshness?.endsSessions(on: node.name, settings: settings, now: now) == true {
+            table.cut[node.name] = reports[node.name]?.report.facts?.readiness?.difference ?? staleness
         }
         table.silentReplicas = silentReplicas
         table.clientTimeouts = clientTimeouts
@@ -81,7 +87,7 @@ package struct RoutingView: Sendable {
     package var primaryDependencies: DataDependencies? {
         if state.isStandby {
             let source: DataDependencies? = state.standby?.source.flatMap { reports[$0]?.report.facts?.readiness?.dependencies }
-            return source.map { DataDependencies(systemIdentifier: $0.systemIdentifier, values: $0.values) }
+            return source.map { DataDependencies(systemIdentifier: $0.systemIdentifier, values: $0.values, settings: $0.settings) }
         }
         guard let primary = state.primary, primary.phase == .serving, let facts = reports[primary.node]?.report.facts,
             facts.server?.isInRecovery == false
@@ -122,9 +128,16 @@ package struct RoutingView: Sendable {
         guard timed.report.isStreaming else { return "not streaming" }
         guard timed.report.facts?.refusesSessions != true else { return "takes no new connections" }
         if let difference = timed.report.facts?.readiness?.difference { return difference }
+        if settings.replicaMaxAge != nil, let server = timed.report.facts?.server {
+            if let delay = server.applyDelay { return "delayed by \(delay)" }
+            if server.isReplayPaused { return "replay is paused" }
+        }
         guard let lag = lagBytes(node.name) else { return "lag unknown" }
-        return lag <= settings.replicaMaxLagBytes ? nil : "behind by \(lag) bytes"
+        guard lag <= settings.replicaMaxLagBytes else { return "behind by \(lag) bytes" }
+        return freshness?.isCurrent(node.name, settings: settings, now: now) == false ? staleness : nil
     }
+
+    private var staleness: String { "its data may be older than proxy.replica_max_age" }
 
     private var replicas: [NodeRecord] { state.dataNodes.filter { reasonOutOfRotation($0) == nil } }
 

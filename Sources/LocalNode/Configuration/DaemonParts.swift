@@ -151,13 +151,15 @@ extension NodeConfiguration {
         p.leaseMilliseconds = failover.primaryLease?.inMilliseconds
         p.pauseLeaseMilliseconds = failover.pauseLease.inMilliseconds
         p.replicaMaxLagBytes = proxy.replicaMaxLag.bytes
+        // Positions are read once in each interval, on the primary and then on the replica, and reported after that.
+        p.replicaMaxAge = proxy.replicaMaxAge == .zero ? nil : max(proxy.replicaMaxAge, p.healthInterval * 2 + .seconds(3))
         p.switchoverDrainTimeout = proxy.switchoverDrainTimeout
         p.restartHoldMilliseconds = failover.restartHold.inMilliseconds
         p.requiresWatchdog = watchdog.mode == .required
         p.asksBeforePromotion = !hooks.beforePromotion.isEmpty
         p.permanentSlots = postgresql?.permanentSlots ?? []
         p.inheritedStandbys = MigrationRecord.load(for: self)?.standbys
-        p.initialParameters = postgresql?.initialParameters ?? [:]
+        p.initialParameters = foundingParameters
         p.localParameters = postgresql?.localParameters ?? [:]
         p.tags = node.tags
         p.site = node.site

@@ -8,8 +8,10 @@ import PostgresControl
 /// A new cluster begins with a PostgreSQL that is supported. One that runs with an older version goes on: nodes join it, another cluster
 /// follows it, and it comes back from its backup.
 package enum FoundingCheck {
-    /// - Throws: `invalid_configuration` when this node would make a cluster with programs that are too old, before it has made anything.
+    /// - Throws: `invalid_configuration` when this node would make a cluster with programs that are too old, or adopt a server whose
+    ///   options would be lost, before it has made anything.
     package static func requireSupported(_ configuration: NodeConfiguration) async throws(BastionError) {
+        if let refusal = configuration.adoptionRefusal { throw refusal }
         guard configuration.standbyCluster == nil, let postgres = configuration.postgresql, postgres.bootstrap.method == nil,
             let programs = postgres.binDirectory, let data = postgres.dataDirectory, !Files.isReachable(data + "/PG_VERSION"),
             let version = await OutsideProgram.postgresVersion(programs)

@@ -7,12 +7,13 @@ import RaftCore
 struct DecisionTracker: Sendable {
     private(set) var latest: PolicyDecision = PolicyDecision()
     private(set) var ordersInForce: [NodeName: NodeOrder] = [:]
+    var aligner: SettingsAligner = SettingsAligner()
     private var wasSplitBrain: Bool = false
     private var refusals: RefusalThrottle = RefusalThrottle()
 
     var isIdle: Bool { latest.command == nil && latest.orders.isEmpty && latest.refusal.isEmpty && !latest.splitBrain }
 
-    mutating func beginLeading() { refusals = RefusalThrottle() }
+    mutating func beginLeading() { (refusals, aligner) = (RefusalThrottle(), SettingsAligner()) }
 
     mutating func endLeading() { ordersInForce = [:] }
 

@@ -5,10 +5,19 @@ import FailoverCore
 struct Publisher: Sendable {
     private(set) var route: RoutingTable?
     private(set) var observeInterval: Duration?
+    private(set) var freshness: ReplicaFreshness = ReplicaFreshness()
     private var peers: [PeerEndpoint]?
     private var authority: ClusterAuthority?
     private var access: AccessUpdate = AccessUpdate()
     private var primaryDependencies: DataDependencies?
+
+    /// - Returns: `routing` with what its reports add to the age of the replicas' data.
+    mutating func observe(routing: RoutingView) -> RoutingView {
+        freshness.observe(routing)
+        var current: RoutingView = routing
+        current.freshness = freshness
+        return current
+    }
 
     mutating func publish(route table: RoutingTable) -> NodeEffect? {
         guard table != route else { return nil }

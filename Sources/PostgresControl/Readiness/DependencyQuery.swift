@@ -8,8 +8,8 @@ struct DependencyQuery: Sendable {
 
     let version: PostgresVersion
 
-    /// Five tables: missing files; databases; paths whose change is a reason to look again; the library directory and search path;
-    /// and databases whose indexes were built with another version of their collation.
+    /// Six tables: missing files; databases; paths whose change is a reason to look again; the library directory and search path;
+    /// databases whose indexes were built with another version of their collation; and the time zone data.
     var clusterBatch: String {
         let stale: String =
             version.hasDatabaseCollationVersion ? "datcollversion <> pg_database_collation_actual_version(oid)" : "false"
@@ -27,11 +27,32 @@ struct DependencyQuery: Sendable {
             \(places) SELECT datname FROM bases WHERE NOT datistemplate ORDER BY oid LIMIT \(Self.maximumDatabases);
             \(places) SELECT path FROM spaces UNION (SELECT format('%s/%s', s.path, b.oid) FROM spaces s, bases b LIMIT 500)
               UNION SELECT setting || suffix FROM pg_config JOIN (VALUES ('PKGLIBDIR', ''), ('SHAREDIR', '/extension'),
-                ('SHAREDIR', '/tsearch_data')) v (name, suffix) USING (name);
+                ('SHAREDIR', '/tsearch_data')) v (name, suffix) USING (name)
+              UNION SELECT \(Self.zoneDirectory) || '/' || area FROM unnest(\(Self.zoneAreas)) area;
             SELECT setting, current_setting('dynamic_library_path') FROM pg_config WHERE name = 'PKGLIBDIR';
-            SELECT datname FROM pg_database WHERE datallowconn AND \(stale) ORDER BY 1 LIMIT 3
+            SELECT datname FROM pg_database WHERE datallowconn AND \(stale) ORDER BY 1 LIMIT 3;
+            \(Self.timeZones)
             """
     }
+
+    /// PostgreSQL uses either the operating system's time zone data or its own.
+    private static let zoneDirectory: String = """
+        coalesce((SELECT substring(setting FROM '--with-system-tzdata=([^'' ]+)') FROM pg_config WHERE name = 'CONFIGURE'),
+          (SELECT setting || '/timezone' FROM pg_config WHERE name = 'SHAREDIR'))
+        """
+    /// The other files are aliases, or name the machine's own zone.
+    private static let zoneAreas: String = "'{Africa,America,Antarctica,Asia,Atlantic,Australia,Europe,Indian,Pacific}'::text[]"
+
+    /// A name with a dot is a package manager's temporary file.
+    private static let timeZones: String = """
+        WITH RECURSIVE root AS MATERIALIZED (SELECT \(zoneDirectory) || '/' AS path),
+          zones(name) AS (SELECT unnest(\(zoneAreas))
+            UNION ALL SELECT name || '/' || entry FROM root, zones, unnest(CASE WHEN (pg_stat_file(path || name, true)).isdir
+              THEN ARRAY(SELECT pg_ls_dir(path || name, true, false)) END) entry WHERE strpos(entry, '.') = 0)
+        SELECT 'checksum ' || left(encode(sha256(string_agg(CASE WHEN NOT (pg_stat_file(path || name, true)).isdir
+            THEN pg_read_binary_file(path || name, 0, 65536, true) END, '' ORDER BY name COLLATE "C")), 'hex'), 8)
+        FROM root, zones
+        """
 
     /// Four tables: names and values; libraries; collations in use, with their SQL name and version; missing files.
     var databaseBatch: String {

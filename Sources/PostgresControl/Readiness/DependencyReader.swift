@@ -43,6 +43,7 @@ actor DependencyReader {
         stamps = Dictionary(paths.map { ($0, FileStamp($0)) }) { first, _ in first }
         let libraries = LibrarySearch(libraryDirectory: search[0] ?? "", searchPath: search[1] ?? "", dataDirectory: input.dataDirectory)
         var all = DataDependencies(systemIdentifier: server.systemIdentifier, missingFiles: tables[0].column)
+        all.values["the time zone database"] = tables[5].value
         known = known.filter { tables[1].column.contains($0.key) && $0.value.systemIdentifier == server.systemIdentifier }
         failure = nil
         for database in tables[1].column {
@@ -80,7 +81,7 @@ actor DependencyReader {
         do {
             let purpose: String = "read the tablespaces"
             var tables: [SQLTable] = try await sessions.run(query.clusterBatch, in: nil, purpose: purpose, within: Self.statementTimeout)
-            guard tables.count == 5 else { return nil }
+            guard tables.count == 6 else { return nil }
             guard !tables[0].rows.isEmpty else { return tables }
             let again: [SQLTable] = try await sessions.run(query.clusterBatch, in: nil, purpose: purpose, within: Self.statementTimeout)
             tables[0].rows.removeAll { again.first?.rows.contains($0) != true }

@@ -12,6 +12,9 @@ final class DependencyWatch: Sendable {
         var primary: DataDependencies?
         /// The start of the server that was read, or at least waited for.
         var start: String?
+        var settings: ResultSettings?
+        /// When the server had last read its files, as `settings` were read.
+        var settingsFor: String?
     }
 
     /// Limit: between two looks at what may have changed.
@@ -21,15 +24,20 @@ final class DependencyWatch: Sendable {
     private static let firstReadingTimeout: Duration = .milliseconds(500)
     /// Limit: differences in a node's report.
     private static let maximumDifferences: Int = 5
+    /// Limit: a failover reloads several times in a row.
+    private static let settingsInterval: Duration = .seconds(1)
 
+    private let input: PostgresSettingsInput
     private let file: String
     private let reader: DependencyReader
     private let check: BackgroundCheck = BackgroundCheck()
+    private let settingsCheck: BackgroundCheck = BackgroundCheck()
     private let stoppedCheck: BackgroundCheck = BackgroundCheck()
     private let writer: DispatchQueue = DispatchQueue(label: "pgbastion.dependencies-file")
     private let state: Mutex<State>
 
     init(input: PostgresSettingsInput) {
+        self.input = input
         file = input.ownDirectory + "/primary-dependencies.json"
         reader = DependencyReader(input: input)
         state = Mutex(State(primary: Self.load(file: file)))
@@ -46,12 +54,18 @@ final class DependencyWatch: Sendable {
     func complete(facts: inout PostgresFacts) async {
         guard let server = facts.server else { return completeStopped(facts: &facts) }
         if state.withLock({ exchange(&$0.start, with: server.postmasterStartedAt) }) != server.postmasterStartedAt {
-            let reading: Task<Void, Never> = Task { await self.read(server: server) }
+            let reading: Task<Void, Never> = Task {
+                await self.readSettings()
+                await self.read(server: server)
+            }
             if server.isInRecovery { _ = await FirstResult.of(within: Self.firstReadingTimeout) { await reading.value } }
             // Begins the interval.
             check.startIfDue(interval: .zero) { await reading.value }
         } else {
             check.startIfDue(interval: Self.interval) { await self.read(server: server) }
+            if state.withLock({ $0.settingsFor }) != input.filesReadAt.value {
+                settingsCheck.startIfDue(interval: Self.settingsInterval) { await self.readSettings() }
+            }
         }
         let known: State = state.withLock { $0 }
         guard let own = known.own, own.dependencies.systemIdentifier == server.systemIdentifier else { return }
@@ -69,7 +83,22 @@ final class DependencyWatch: Sendable {
 
     private func read(server: ServerFacts) async {
         guard let result = await reader.read(server: server) else { return }
-        state.withLock { ($0.own, $0.unmounted) = (result, []) }
+        state.withLock { state in
+            var own: DependencyReader.Result = result
+            state.settings?.add(to: &own.dependencies)
+            (state.own, state.unmounted) = (own, [])
+        }
+    }
+
+    private func readSettings() async {
+        let filesReadAt: String? = input.filesReadAt.value
+        guard let settings = await ResultSettings.read(input: input) else { return }
+        state.withLock { state in
+            (state.settings, state.settingsFor) = (settings, filesReadAt)
+            guard var own = state.own else { return }
+            settings.add(to: &own.dependencies)
+            state.own = own
+        }
     }
 
     /// A stopped replica can be promoted too. What differed while it ran still counts.

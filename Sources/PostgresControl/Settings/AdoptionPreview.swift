@@ -40,7 +40,42 @@ package struct AdoptionPreview: Sendable {
             let after: String = Self.mayHoldSecret(name: name) ? value : files.meaning(of: value, for: name) ?? value
             return after == before ? nil : Self.line(name: name, from: before, to: after)
         }
-        return settings + accessRules(layout: layout)
+        return (refusal.map { [$0.message] } ?? []) + settings + accessRules(layout: layout)
+    }
+
+    /// The operator's values that the adoption would lose, and that become managed settings instead: those of the running server's command
+    /// line, and the limit for replication slots. PostgreSQL's default for that counts if a slot relies on it.
+    package var keptParameters: [String: String] {
+        guard let layout = unmanagedLayout else { return [:] }
+        let limit: String = "max_slot_wal_keep_size"
+        let files: [String] = [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"]
+        let hasSlots: Bool = !Files.names(in: input.dataDirectory + "/pg_replslot").isEmpty
+        var kept: [String: String] = commandLine.filter { name, value in
+            PostgresParameterRules.isManageable(name: name) && PostgresParameterRules.problem(with: value, of: name) == nil
+                && !PostmasterCommand.ownedNames.contains(name) && name != "synchronous_commit" && name != "restore_command"
+        }
+        let written: String? = files.flatMap { OperatorSettings.entries(of: [limit], in: $0) }.last?.value
+        kept[limit] = kept[limit] ?? written ?? (hasSlots ? "-1" : nil)
+        return kept
+    }
+
+    /// Debian starts a server with the options in `pg_ctl.conf`, which pgbastion would not.
+    package var refusal: BastionError? {
+        guard let file = unmanagedLayout.map({ Paths.parent(of: $0.configFile) + "/pg_ctl.conf" }),
+            let options = ServerEnvironment.parse(Files.text(of: file) ?? "")["pg_ctl_options"],
+            options.split(separator: " ").contains(where: { $0.hasPrefix("-o") || $0.hasPrefix("--o") })
+        else { return nil }
+        return BastionError(
+            .invalidConfiguration, "cannot adopt the server: pg_ctl_options in \"\(file)\" passes options to it",
+            detail: "They would be lost at its next start. Nothing was changed.",
+            hint: "move these settings to postgresql.conf, and remove -o from pg_ctl_options")
+    }
+
+    /// nil if there is no data, or pgbastion has written to its configuration before.
+    private var unmanagedLayout: ConfigurationLayout? {
+        guard let version = DataDirectory.version(input.dataDirectory), !Files.exists(input.settingsFile) else { return nil }
+        let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
+        return Files.text(of: layout.configFile)?.contains(LocalConfiguration.includeMark) == false ? layout : nil
     }
 
     private func wanted(version: PostgresVersion, layout: ConfigurationLayout, present: SettingQuery) -> [String: String] {
