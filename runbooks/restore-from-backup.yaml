@@ -47,32 +47,33 @@ steps:
         On ${params.node}: see that the program of the method finds the backup (for pgBackRest `pgbackrest info`), then
         `systemctl start pgbastion`. `pgbastion status` shows the progress, or the reason for a failure.
       remote: [ { run: machine.start, with: { node: "${params.node}", enable: true } } ]
-      done_when: { path: primary.name, equals: "${params.node}" }
-      timeout: 6d
+      done_when: { path: raft.leader, equals: "${params.node}" }
+      timeout: 30m
       simulate:
         - { path: local.daemon_running, set: true }
         - { path: raft.leader, set: "${params.node}" }
         - { path: raft.has_quorum, set: true }
         - { path: raft.voters, set: 1 }
         - { path: raft.voters_reachable, set: 1 }
+      sandbox: [ { run: sandbox.start, with: { node: "${params.node}" } } ]
+  - id: archive
+    title: The new cluster accepts no writes until you decide about its WAL archive
+    manual:
+      instructions: >-
+        Wait until `pgbastion status` shows the recovered LSN, and check the last commit time.
+        Then give the cluster an archive of its own, never that of a cluster that still
+        lives: `pgbastion pgconfig set archive_mode=on archive_command=… --override pgconfig.allowed`, `pgbastion node restart
+        ${params.node}`, and a first full backup. Without an archive: `pgbastion pgconfig set archive_mode=off`. Then acknowledge:
+        `pgbastion runbook resume ${run.id} --ack archive`.
+      timeout: 6d
+      simulate:
         - { path: primary.name, set: "${params.node}" }
         - { path: primary.accepting_writes, set: true }
-      sandbox: [ { run: sandbox.start, with: { node: "${params.node}" } } ]
   - id: serves
     wait:
       until: { path: primary.accepting_writes, equals: true }
       timeout: 10m
       stable_for: 2s
-  - id: archive
-    title: The new cluster does not archive WAL until you configure it
-    manual:
-      instructions: >-
-        Check the recovered LSN and last commit time in `pgbastion status`.
-        Then give the cluster an archive of its own, never that of a cluster that still
-        lives: `pgbastion pgconfig set archive_mode=on archive_command=… --override pgconfig.allowed`, `pgbastion node restart
-        ${params.node}`, and a first full backup. Without an archive: `pgbastion pgconfig set archive_mode=off`. Then acknowledge:
-        `pgbastion runbook resume ${run.id} --ack archive`.
-      timeout: 1d
 postconditions:
   - { id: primary-after, that: { path: primary.name, equals: "${params.node}" } }
   - { id: one-voter, that: { path: raft.voters, equals: 1 } }

@@ -1,4 +1,4 @@
-/// How WAL archiving and the data backups stand, as one node sees them. For display only: no decision depends on it.
+/// How WAL archiving and the data backups stand, as one node sees them. Only the choice of a new primary depends on it.
 package struct ArchiveFacts: Sendable, Codable, Hashable {
     /// Limit: PostgreSQL retries a failed file once a minute, so a working archiver is never idle for longer while files wait.
     private static let stallSeconds: Int64 = 60
@@ -21,14 +21,30 @@ package struct ArchiveFacts: Sendable, Codable, Hashable {
     package var usesPgBackRest: Bool = false
     /// nil until pgBackRest has answered.
     package var dataBackup: DataBackupFacts?
+    /// On the primary: `ArchiveProgress.problem`.
+    package var gap: String?
+    /// On a replica whose pgBackRest is missing, or does not find the backups that the primary's does; nil otherwise.
+    package var lacksRepository: Bool?
 
     package init(isEnabled: Bool) { self.isEnabled = isEnabled }
 
     /// `pg_stat_archiver` alone misses a command that hangs, is empty or is not installed.
     package var isFailing: Bool { waitingFiles > 0 && (failedFile != nil || stalledSeconds >= Self.stallSeconds) }
 
-    /// nil while WAL reaches the archive in time.
+    /// nil while WAL reaches the archive in time, and without a gap.
     package var problem: String? {
+        let all: [String] = [delay, gap, promotionObstacle].compactMap(\.self)
+        return all.isEmpty ? nil : all.joined(separator: "; ")
+    }
+
+    /// Why this replica would not archive as the primary.
+    package var promotionObstacle: String? {
+        guard lacksRepository == true else { return nil }
+        return "it could not archive WAL as the primary, because pgBackRest is not set up there; "
+            + "run `pgbastion backup setup --ssh` on the primary"
+    }
+
+    private var delay: String? {
         guard isFailing || waitingSeconds >= Self.backlogSeconds else { return nil }
         let backlog: String = waitingFiles == 1 ? "1 file is waiting" : "\(waitingFiles) files are waiting"
         if let failedFile { return "WAL archiving fails: \(failedFile) could not be archived; \(backlog)" }
@@ -53,6 +69,9 @@ package struct DataBackupFacts: Sendable, Codable, Hashable {
     package var newest: Backup?
     /// Why a repository could not be read.
     package var error: String?
+
+    /// pgBackRest is not installed, or has read its repositories and found no backup. One that is unreachable may come back.
+    package var findsNothing: Bool { newest == nil && (error?.contains("env: ") ?? true) }
 
     package init(newest: Backup? = nil, error: String? = nil) {
         self.newest = newest

@@ -45,6 +45,12 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     package var readiness: Readiness?
     /// nil: the server has not answered recently, or the node's version does not ask.
     package var archive: ArchiveFacts?
+    /// D46: as this node has stored it; nil: the cluster does not archive, or no primary has said so.
+    package var archiveProgress: ArchiveProgress?
+    /// The last archive recovery may have left out archived WAL, and waits for an operator; nil otherwise.
+    package var isRecoveryDoubtful: Bool?
+    /// The cluster was made from a backup, and nobody has decided about its WAL archive; nil otherwise.
+    package var awaitsArchiveChoice: Bool?
     /// nil: there are no rules yet, or the node's version does not report them.
     package var access: AccessFacts?
     /// nil: there is no data directory, or the node's version does not report it.

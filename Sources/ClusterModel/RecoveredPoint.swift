@@ -50,6 +50,10 @@ package struct RecoveryRequest: Sendable, Codable, Hashable {
     package var systemIdentifier: UInt64?
     /// A recovery target starts a new timeline, which only a new or restored cluster can adopt.
     package var allowsTarget: Bool
+    /// The timelines on which the cluster has served, each with the position where it begins, oldest first.
+    package var servedTimelines: [WALPosition]?
+    /// An operator has accepted these data, whatever archived WAL they lack; nil otherwise.
+    package var isAccepted: Bool?
 
     package init(restoreCommand: String?, systemIdentifier: UInt64?, allowsTarget: Bool) {
         self.restoreCommand = restoreCommand

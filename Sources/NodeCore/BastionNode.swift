@@ -153,6 +153,7 @@ package struct BastionNode: Sendable {
             recordProgress()
             publish()
             callHooks()
+            if replay.isComplete(raft: raft) { emit(ArchiveNews(context: agentContext).map(NodeEffect.archiveNews)) }
             noteThought()
             checkInvariants()
         }
@@ -216,9 +217,7 @@ package struct BastionNode: Sendable {
         SuspensionEvents.log(from: guardStatus, to: report.status, effects: &effects)
         guardStatus = report.status
         if report.status.isSuspended { facts = facts.map { report.status.discountSuspension(in: $0, now: now) } }
-        switch report {
-        case .status: break
-        case .refused(let rule, let reason, _):
+        if case .refused(let rule, let reason, _) = report {
             log(.warning, "guard.refused", "the guard refused a request: \(reason)", ["rule": rule])
         }
     }

@@ -33,6 +33,8 @@ package enum NodeEffect: Sendable {
     case route(RoutingTable)
     /// SE13: what this node compares its own with.
     case primaryDependencies(DataDependencies)
+    /// D46: to be stored; repeated until the facts show it.
+    case archiveNews(ArchiveNews)
     /// VI1: whether this node may have the virtual address, and until when.
     case virtualAddress(VirtualAddressOrder)
     case log(NodeEvent)

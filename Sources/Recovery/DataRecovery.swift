@@ -31,6 +31,7 @@ package struct DataRecovery: Sendable {
         restore.user = ServiceAccount(configuration).name
         restore.expectedSystemIdentifier = state.systemIdentifier
         restore.fallbackRestoreCommand = settings["restore_command"]
+        restore.servedTimelines = state.timelines.served
         (self.plan, self.dataDirectory, self.configuration, self.restore) = (plan, directory, configuration, restore)
     }
 

@@ -84,6 +84,11 @@ def expect_recovered(lab, node, count):
     expect(summary in node.journal("--unit=pgbastion"), "the log lacks the recovered position")
 
 
+def go_without_archive(node):
+    status_shows(node, "does not archive WAL yet")
+    node.run("pgbastion pgconfig set archive_mode=off --yes")
+
+
 def set_postgresql_key(node, line):
     path = "/etc/pgbastion/pgbastion.yaml"
     node.run(f"cat >{path}", stdin=re.sub(r"(?m)^postgresql:.*\n", rf"\g<0>  {line}\n", node.read(path)))
@@ -99,6 +104,7 @@ def test_point_in_time_on_a_former_node(lab):
     set_postgresql_key(node, f"bootstrap: {{method: pgbackrest, recovery_target: 'time={target}'}}")
     node.type("pgbastion node reset --bootstrap --override only_voter")
     node.run("systemctl start pgbastion")
+    go_without_archive(node)
     expect_recovered(lab, node, 2)
     node.run("sha256sum --check --quiet", stdin=checksums)
 
@@ -119,6 +125,7 @@ def test_target_of_a_manual_restore_and_a_second_restore(lab):
     node = new_machine(lab)
     lab.configure(node, settings={"postgresql.bootstrap.method": "pgbackrest"})
     node.run("systemctl start pgbastion")
+    go_without_archive(node)
     expect_recovered(lab, node, 3)
 
 
@@ -212,4 +219,5 @@ def test_barman_clone_and_last_segment(lab):
     lab.configure(node3)
     set_postgresql_key(node3, f"bootstrap: {{method: {method}}}")
     node3.run("systemctl start pgbastion")
+    go_without_archive(node3)
     expect_recovered(lab, node3, 100)

@@ -8,7 +8,7 @@ from Lab.clients import Client
 from Lab.machine import Machine
 from Lab.marks import needs_postgres
 from Lab.wire import Session
-from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, base_backup, install
+from offsite_cluster import CONFIGURATION, DATA, archive_wal, archiving_cluster, install
 from Postgres import servers
 from runbook_runs import report, run_unattended
 
@@ -222,19 +222,18 @@ def test_pgbackrest(lab):
     node1, node2 = nodes = archiving_cluster(lab, 2, settings={"postgresql.bin_dir": "/usr/lib/postgresql/14/bin"})
     site = Site(lab, nodes)
 
-    def resume_archiving(primary):
-        expect(primary.run("pgbackrest --stanza=main check", user="postgres", check=False).status != 0, "the stanza needs no upgrade")
-        primary.run("pgbackrest --stanza=main stanza-upgrade", user="postgres")
+    def expect_protected(primary):
         archive_wal(primary)
-        base_backup(primary)
+        wait("status shows the upgrade's backup", 60, lambda: re.search(r"last data backup \S+ ago", primary.run("pgbastion status")))
+        wait("status asks for no other", 60, lambda: "base backup" not in primary.run("pgbastion status"))
 
     node1.run("pgbastion postgres upgrade --to 15 --confirm main")
     site.verify(15, [node1])
-    resume_archiving(node1)
+    expect_protected(node1)
     output = lab.follow(PAGE, "Roll back", on=node1)
     site.discard_writes(15, output)
     site.verify(14, nodes)
-    resume_archiving(node2)
+    archive_wal(node2)
 
     node2.run("pgbastion peer remove node1 --yes --confirm main")
     node1.destroy()
@@ -245,5 +244,5 @@ def test_pgbackrest(lab):
     node2.run("pgbastion postgres upgrade --to 15 --keep-none --confirm main")
     lab.follow(PAGE, "Finalize", on=node2)
     site.verify(15, [node2])
-    resume_archiving(node2)
+    expect_protected(node2)
     node2.run("pgbastion backup && pgbastion backup drill --data --query 'SELECT count(*) = 10000 FROM orders'")

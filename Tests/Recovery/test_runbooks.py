@@ -325,7 +325,11 @@ def test_restore_from_backup(lab, run):
     old.destroy()
     node = lab.machine("node1")
     node.write("/etc/pgbackrest.conf", PGBACKREST)
-    without_archive = functools.partial(node.type, "pgbastion pgconfig set archive_mode=off --override pgconfig.allowed")
+
+    def without_archive():
+        wait("the data are recovered", 180, lambda: "does not archive WAL yet" in node.run("pgbastion status", check=False), interval=1)
+        node.type("pgbastion pgconfig set archive_mode=off --override pgconfig.allowed")
+
     run("restore-from-backup -p node=node1 -p address=10.0.1.1 --on node1", holds={"archive": without_archive})
     lab.wait_healthy([node])
 

@@ -39,11 +39,14 @@ extension ScenarioTests {
                 made.append(new)
                 let first = new.layout.nodes[0]
                 try new.startDaemon(first)
+                try await new.wait("the question about the archive", seconds: 60) {
+                    ClientProgram.run("status", on: first, of: new).output.contains("does not archive WAL yet")
+                }
+                let decided = ClientProgram.run("pgconfig set archive_mode=off --yes", on: first, of: new)
+                try hold(decided.status == 0, "\(decided)")
                 try await new.wait("a primary from the backup", seconds: 60) { try await new.rest(first).primary?.phase == "serving" }
                 let rows = try SimpleQuery.column("SELECT note FROM notes ORDER BY 1", on: new.adminConnection(first))
                 try hold(rows == ["1 backed up", "2 archived", "3 after the switchover"], "\(rows)")
-                let asked = ClientProgram.run("status", on: first, of: new).output
-                try hold(asked.contains("does not archive WAL yet"), asked)
                 Report.line("a new cluster from a point in time after \(Report.seconds(ContinuousClock.now - began))")
             } catch {
                 Report.line("FAILED pgBackRest: \(error)")

@@ -8,7 +8,7 @@ cases:
     expect:
       status: succeeded
       exit: 0
-      steps: [ configure, examine, start, serves, archive ]
+      steps: [ configure, examine, start, archive, serves ]
       final:
         - { path: primary.name, equals: node1 }
   - name: a configuration that is there is not replaced

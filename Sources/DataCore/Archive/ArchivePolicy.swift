@@ -41,6 +41,8 @@ package enum ArchiveLookupResult: Sendable {
     /// There is no `restore_command`.
     case unknown
 
+    package var isPresent: Bool { self == .same || self == .other }
+
     /// Whether a file counts as archived although `archive_command` failed, as many do for a name that is there already.
     ///
     /// Two promotions in the same segment each leave a `.partial` of that name. Recovery reads neither: the first segment of the new

@@ -69,7 +69,7 @@ extension NodeAgent {
         let permanent = c.permanentSlots.filter { $0.consumer == nil && !members.contains($0.name) }.map(\.name)
         let positions = PhysicalSlotPlan.positions(
             members: members.filter { $0 != c.me.slotName }, permanent: c.state.isStandby ? [] : permanent, replica: server.slots,
-            replayed: replayed, primary: originals)
+            replayed: replayed, primary: originals, archive: c.facts?.archiveProgress)
         guard !positions.isEmpty else { return nil }
         memory.physicalSlots.noteAdvanced(now: c.now)
         return .act(.moveSlots(positions))

@@ -17,8 +17,25 @@ enum RecoveryRule {
             let isFirst = c.state.barrier?.accepted == c.me || c.state.dataNodes.allSatisfy { $0.name == c.me || $0.isFormerMember }
             guard awaitsPrimary, isFirst, facts.dataDirectory != .present, facts.hasBootstrapMethod == true else { return nil }
         }
-        return RecoveryRequest(
+        var request: RecoveryRequest = RecoveryRequest(
             restoreCommand: c.localParameters["restore_command"] ?? c.state.postgresParameters?.values["restore_command"],
             systemIdentifier: c.state.systemIdentifier, allowsTarget: isNew || awaitsPrimary)
+        request.servedTimelines = c.state.timelines.served
+        let consent: (name: String, value: String) = RecoveryConsent.setting(for: c.me, in: c.state)
+        if c.state.postgresParameters?.values[consent.name] == consent.value { request.isAccepted = true }
+        return request
     }
+}
+
+/// An operator's word that a node's restored data may be promoted although they may lack archived WAL. It is kept as a managed setting.
+package enum RecoveryConsent {
+    /// The value names the cluster, whose ID changes with every restore, so no later restore inherits the consent.
+    package static func setting(for node: NodeName, in state: ClusterState) -> (name: String, value: String) {
+        ("cluster.accepted_recovery", "\(node) \(state.cluster?.id.short ?? "")")
+    }
+}
+
+extension [TimelineRecord] {
+    /// The timelines that were promoted, each with the position where it begins.
+    package var served: [WALPosition] { compactMap { record in record.forkLSN.map { WALPosition(timeline: record.timeline, lsn: $0) } } }
 }

@@ -89,7 +89,7 @@ struct UpgradeDriver: Sendable {
             guard state.operation == nil, let report = context.fresh(state.primary?.node)?.upgrade, report.id == upgrade.id,
                 report.hasAnalyzed
             else { return .wait }
-            return .advance(.upgraded, detail: report.failure.map { "ANALYZE failed: \($0)" } ?? "")
+            return .advance(.upgraded, detail: report.failure ?? "")
         case .undo: return isServing && state.operation == nil ? .advance(.rolledBack, detail: upgrade.history.last?.detail ?? "") : .wait
         case .upgraded, .finalized, .rolledBack: return .wait
         }

@@ -65,6 +65,10 @@ struct PausePlanner: RequestPlanner {
         if let manual = observed.manualUpgrade {
             return PostgresUpgradePlanner(observed: observed, metadata: metadata).accept(manual: manual, node: node, review: &review)
         }
+        if observed.fresh(node)?.facts?.isRecoveryDoubtful == true, state.primary == nil, state.barrier.map({ $0.accepted == node }) ?? true
+        {
+            return acceptRecovery(of: node, review: &review)
+        }
         guard let barrier = state.barrier, barrier.accepted != node else { return acceptInForce(node, review: &review) }
         if let objection = acceptanceObjection(node, assumeDead, barrier) { return .refuse(objection) }
         return accept(node, review: &review)
@@ -76,6 +80,16 @@ struct PausePlanner: RequestPlanner {
         return .propose(
             .acceptPrimary(node: node, memberID: record.memberID), rules: ["D68"],
             reply: ClusterReply(summary: "\"\(node)\" is accepted as the primary", leader: observed.identity.name))
+    }
+
+    /// Safety: only an operator who can see the doubt in `status` ends it. An acceptance from before the recovery does not.
+    private func acceptRecovery(of node: NodeName, review: inout ChangeReview) -> RequestDecision {
+        let consent: (name: String, value: String) = RecoveryConsent.setting(for: node, in: state)
+        let summary: String = "\"\(node)\" is accepted as the primary with the WAL that it has recovered"
+        review.steps = ["promote \(node) with the WAL that it has recovered, and give up whatever else the WAL archive has"]
+        return .propose(
+            .patchPostgresParameters(expectedVersion: nil, set: [consent.name: consent.value], unset: []),
+            reply: ClusterReply(summary: summary, leader: observed.identity.name), rejectionMeansAlreadySo: true)
     }
 
     /// Nothing is waited for, or it was said before.

@@ -99,6 +99,7 @@ package final class EffectRouter: EffectPerformer {
         case .virtualAddress(let order): p.address?.apply(order)
         case .route(let table): p.proxy.apply(table)
         case .primaryDependencies(let dependencies): p.postgres?.server.setPrimaryDependencies(dependencies)
+        case .archiveNews(let news): p.postgres?.server.setPrimaryArchiveProgress(news.progress)
         case .log(let event): log(event)
         case .measured(let measurement): metrics.note(measurement)
         case .encodeState(let state, let index):

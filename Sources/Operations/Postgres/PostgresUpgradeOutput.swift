@@ -42,7 +42,7 @@ package struct PostgresUpgradeOutput: OperationOutput {
             if let retained { summary += "; \(retained) keeps the old version" }
             warnings = detail.isEmpty ? [] : [detail]
             next = [
-                "take a base backup: earlier ones restore the old version (with pgBackRest, run `stanza-upgrade` first)",
+                "take a base backup, unless pgBackRest has just taken one: earlier ones restore the old version",
                 "test your applications, and run ALTER EXTENSION ... UPDATE where needed",
                 "run `pgbastion postgres upgrade-finalize`",
             ]

@@ -41,6 +41,7 @@ actor DataInitializer: ServerComponent {
         var restore = DataRestore(input, plan: plan)
         restore.expectedSystemIdentifier = request.systemIdentifier
         restore.fallbackRestoreCommand = request.restoreCommand
+        restore.servedTimelines = request.servedTimelines ?? []
         return .recovered(try await restore.intoDataDirectory(reporter: reporter))
     }
 

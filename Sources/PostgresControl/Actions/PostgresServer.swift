@@ -22,6 +22,7 @@ package final class PostgresServer: Sendable {
     private let dependencies: DependencyWatch
     private let archiveWatch: ArchiveWatch
     private let timelines: TimelineWatch
+    private let archiveRounds: ArchiveRounds
     private let reading = Mutex(Reading())
 
     private struct Reading: Sendable {
@@ -51,6 +52,7 @@ package final class PostgresServer: Sendable {
         dryRunSurvey = ReseedSurvey(input: input)
         worker = ServerWorker(input: input, programs: programs, reader: reader)
         timelines = TimelineWatch(keeper: worker.archivedTimelines)
+        archiveRounds = ArchiveRounds(keeper: ArchiveKeeper(server: worker.server, archiver: worker.archiver))
         access = ServerAccessControl(input: input, worker: worker, watch: reader.access)
     }
 
@@ -101,6 +103,9 @@ package final class PostgresServer: Sendable {
 
     /// SE13: what a replica compares its own with.
     package func setPrimaryDependencies(_ primary: DataDependencies) { dependencies.set(primary: primary) }
+
+    /// D46: stored in the background; the facts show it then.
+    package func setPrimaryArchiveProgress(_ progress: ArchiveProgress?) { archiveRounds.store(primaryProgress: progress) }
 
     /// The server that somebody else started, to be adopted. Its configuration is learnt before anything is written to it:
     /// the files it runs with are those of its next start (AG17).
@@ -221,6 +226,7 @@ package final class PostgresServer: Sendable {
         await dependencies.complete(facts: &facts)
         archiveWatch.complete(facts: &facts)
         timelines.complete(facts: &facts)
+        archiveRounds.startIfDue(facts: facts)
         facts.access = access.facts
         reading.withLock { reading in
             reading.current = nil

@@ -15,6 +15,7 @@ actor ServerLook {
     private var progress: ProgressProbe = ProgressProbe()
     private var notStreamingSince: ContinuousClock.Instant?
     private var replayHold: (checkedAt: ContinuousClock.Instant, isHeld: Bool)?
+    private var archiveLedger: ArchiveLedger
     private let executor: QueueExecutor
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -23,10 +24,13 @@ actor ServerLook {
         self.executor = executor
         self.input = input
         self.session = session
+        archiveLedger = ArchiveLedger(input: input)
     }
 
     func complete(_ facts: inout PostgresFacts) async {
         facts.unarchivedWAL = unarchived()
+        if facts.unarchivedWAL != nil, Files.exists(input.restoredMark) { facts.awaitsArchiveChoice = true }
+        if let stored = archiveLedger.readIfChanged(), stored.systemIdentifier == facts.systemIdentifier { facts.archiveProgress = stored }
         RestoredData(input: input).complete(&facts)
         if input.methodRestoreCommand != nil { facts.restoresWAL = true }
         facts.progress = progress.measure(server: facts.server, dataDirectory: input.dataDirectory)
@@ -75,7 +79,7 @@ actor ServerLook {
             guard let names = try Files.list(input.unarchivedWAL)?.filter(ArchiveBacklog.isWALFile), !names.isEmpty else {
                 guard Files.exists(input.restoredMark) else { return nil }
                 return "this cluster was restored from a backup and does not archive WAL yet: give it its own WAL archive, "
-                    + "or set archive_mode=off with `pgbastion pgconfig set`"
+                    + "or set archive_mode=off with `pgbastion pgconfig set`; a new cluster accepts no writes before that"
             }
             return
                 "\(names.count) WAL files are missing in the archive and wait in \(input.unarchivedWAL); `archive_command` is tried again "

@@ -106,7 +106,7 @@ actor ServerWorker: ServerComponent {
             await archiver.keepArchiving()
         case .ensureRoles:
             try await roles.ensureRoles()
-            await archiver.inheritArchive()
+            await archiver.keepArchiving()
             try await slotCopies.clearLedger()
         case .ensureSlots(let keep, let drop):
             try await slots.ensureSlots(keep: keep, drop: drop)

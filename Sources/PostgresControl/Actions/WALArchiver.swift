@@ -2,16 +2,13 @@ import ClusterModel
 import DataCore
 import Host
 
-/// D46: archives WAL that PostgreSQL's archiver will not: what a former primary left, and what a lost one may have taken with it.
-/// A promoted standby archives only what it wrote itself. `ArchiveBacklog` and `ArchivePolicy` decide.
+/// D46: archives the WAL that a former primary left, which PostgreSQL's archiver will not. `ArchiveBacklog` and `ArchivePolicy` decide.
 actor WALArchiver: ServerComponent {
     let server: LocalServer
     private let parameters: ParameterReader
     private let inspector: StoppedInspector
     /// nil: nothing is left to archive.
     private var archiving: Task<Void, Never>?
-    /// This server became the primary, and nobody has looked yet what its predecessor left to archive.
-    private var inheritsArchive: Bool = false
     nonisolated var unownedExecutor: UnownedSerialExecutor { server.executor.asUnownedSerialExecutor() }
 
     init(server: LocalServer, parameters: ParameterReader, inspector: StoppedInspector) {
@@ -106,7 +103,7 @@ actor WALArchiver: ServerComponent {
         for segment in segments { try markDone(segment) }
     }
 
-    private func markDone(_ segment: String) throws(BastionError) {
+    func markDone(_ segment: String) throws(BastionError) {
         let mark: String = input.walDirectory + "/archive_status/" + segment
         if Files.exists(mark + ".ready") { try DurableFiles.move(mark + ".ready", to: mark + ".done") }
     }
@@ -115,7 +112,10 @@ actor WALArchiver: ServerComponent {
         _ name: String, in directory: String, after result: ProgramResult, shell: ArchiveShell
     ) async throws(BastionError) -> Bool {
         if result.succeeded { return true }
-        return try await shell.look(for: name, like: directory + "/" + name).countsAsArchived(refusedFile: name)
+        let lookup: ArchiveLookupResult = try await shell.look(for: name, like: directory + "/" + name)
+        // The successor may have archived its own copy.
+        return lookup.countsAsArchived(refusedFile: name)
+            || (lookup == .unknown && ArchiveLedger(input: input).read()?.covers(name: name) == true)
     }
 
     private func backlog(in directory: String) throws(BastionError) -> ArchiveBacklog {
@@ -152,33 +152,12 @@ actor WALArchiver: ServerComponent {
         }
     }
 
-    /// Once for each new primary.
-    func inheritArchive() {
-        inheritsArchive = true
-        keepArchiving()
-    }
-
-    /// On a primary. PostgreSQL retries a refused file for ever, and archives nothing behind it.
-    func unblockArchiver(timeline: TimelineID) async throws(BastionError) {
-        let question = "SELECT last_failed_wal FROM pg_stat_archiver WHERE last_failed_time > coalesce(last_archived_time, '-infinity')"
-        guard let name = try await query(question, "read the state of the archiver", within: .seconds(2)).value,
-            ArchiveBacklog.isInherited(name: name, byTimeline: timeline),
-            Files.exists("\(input.walDirectory)/archive_status/\(name).ready")
-        else { return }
-        let shell = try await archiveShell(policy: try await policy())
-        let lookup = try await shell.look(for: name, like: input.walDirectory + "/" + name, copyName: "refused-file")
-        guard lookup.countsAsArchived(refusedFile: name) else { return }
-        try markDone(name)
-        try await query("SELECT pg_reload_conf()", "wake the archiver")
-    }
-
     private func setAsideFiles() throws(BastionError) -> [String] {
         (try Files.list(input.unarchivedWAL) ?? []).filter(ArchiveBacklog.isWALFile)
     }
 
     private func hasLeftovers() -> Bool {
         do throws(BastionError) {
-            if inheritsArchive { return true }
             if try !setAsideFiles().isEmpty { return true }
             return Files.exists(input.standbySignal) ? try !backlog(in: input.walDirectory).ready.isEmpty : false
         } catch {
@@ -189,10 +168,7 @@ actor WALArchiver: ServerComponent {
     private func isSomethingLeft() async -> Bool {
         do throws(BastionError) {
             let policy: ArchivePolicy = try await policy()
-            guard case .command(let command) = policy.route else {
-                inheritsArchive = false
-                return false
-            }
+            guard case .command(let command) = policy.route else { return false }
             guard !ArchiverHold(input: input).isActive else { return true }
             if policy.isBacklogOrphaned(onStandby: Files.exists(input.standbySignal)) {
                 if try !backlog(in: input.walDirectory).ready.isEmpty {
@@ -205,35 +181,11 @@ actor WALArchiver: ServerComponent {
                 guard try await isArchived(name, in: input.unarchivedWAL, after: result, shell: shell) else { return true }
                 try TreeDeleter(input).delete(generated: input.unarchivedWAL + "/" + name, reason: "the archive has this WAL file")
             }
-            if inheritsArchive { inheritsArchive = try await !archiveInherited(shell: shell, command: command) }
             return hasLeftovers()
         } catch {
             // The data directory was replaced meanwhile, or a disk is full: later.
             return hasLeftovers()
         }
-    }
-
-    /// A new primary looks whether the archive has its predecessor's last files: the predecessor may never come back.
-    ///
-    /// - Returns: false when it has to be tried again.
-    private func archiveInherited(shell: ArchiveShell, command: String) async throws(BastionError) -> Bool {
-        guard shell.restoreCommand != nil, !Files.exists(input.standbySignal),
-            let bytes = await reader.controlData()?.segmentBytes
-        else { return true }
-        let current: String = try await query("SELECT pg_walfile_name(pg_current_wal_lsn())", "ask for the present WAL file").value ?? ""
-        guard let own = WALSegment(name: current, segmentBytes: bytes)?.timeline,
-            let parent = try TimelineHistoryFile.read(own, in: input.walDirectory).last
-        else { return true }
-        let fork: WALSegment = WALSegment(timeline: parent.timeline, number: parent.switchPoint.rawValue / bytes)
-        var inherited: InheritedWAL = InheritedWAL(
-            files: try Files.list(input.walDirectory) ?? [], forkSegment: fork.name(segmentBytes: bytes))
-        while let name = inherited.nextLookup {
-            inherited.record(lookup: try await shell.look(for: name, like: input.walDirectory + "/" + name))
-        }
-        for name in inherited.missing where Files.exists(input.walDirectory + "/" + name) {
-            guard try await shell.archive(name, at: "pg_wal/" + name, command).succeeded else { return false }
-        }
-        return true
     }
 }
 

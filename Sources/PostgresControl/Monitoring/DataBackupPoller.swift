@@ -12,6 +12,8 @@ actor DataBackupPoller {
         var archive: PgBackRestArchive
         var systemIdentifier: UInt64
         var major: Int
+        /// An answer from before the primary's first backup says nothing about this node.
+        var isExpected: Bool = false
     }
 
     private let input: PostgresSettingsInput

@@ -1,4 +1,5 @@
 import ClusterModel
+import DataCore
 import Glibc
 import Host
 
@@ -19,6 +20,10 @@ struct ArchiveRecovery: Sendable {
     var query: Query?
     /// WAL that is used if the archive lacks it. A drill has none: it tests the archive.
     var setAside: SetAsideWAL = SetAsideWAL()
+    /// As in `RecoveryRequest`.
+    var servedTimelines: [WALPosition] = []
+    /// false: the rest of the WAL comes by streaming, or an operator has given it up.
+    var requiresWholeArchive: Bool = true
 
     /// Limit: server restarts for raised parameters, and for an archive that grows meanwhile.
     private static let maximumRuns: Int = 20
@@ -70,7 +75,8 @@ struct ArchiveRecovery: Sendable {
         let signal = directory + "/recovery.signal"
         if !Files.exists(signal) { try DurableFiles.write(settings.startsTimeline ? "" : RecoverySettings.ownSignal, to: signal) }
         let lastStart = try Files.read(directory + "/postmaster.opts")
-        try await server.archive.bridgeTimelineGaps(after: try await control().file.timeline)
+        let firstTimeline: TimelineID = try await control().file.timeline
+        try await server.archive.bridgeTimelineGaps(after: firstTimeline)
         var segments: Set<UInt64> = []
         let end = settings.target == nil ? try await replayAll(server, &segments) : try await replayToTarget(server, &segments)
         if settings.target == nil, settings.startsTimeline { try await promoteAtEnd(server) }
@@ -79,10 +85,12 @@ struct ArchiveRecovery: Sendable {
         let lsn = end.lsn ?? control.file.minimumRecoveryLSN
         let local = try setAside.used(in: server.input.socketDirectory, segmentBytes: control.segmentBytes)
         try requireEvidence(lsn: lsn, segments: segments, server: server, control: control)
-        try setAside.queueForArchive(local, end: lsn, segmentBytes: control.segmentBytes, input: input)
-        segments.subtract(local.map(\.number))
         let timeline = try TimelineLookup(directory: directory + "/pg_wal", segmentBytes: control.segmentBytes)
             .timeline(at: lsn, reached: max(control.file.timeline, control.file.minimumRecoveryTimeline))
+        try await requireNoRival(
+            end: WALPosition(timeline: timeline, lsn: lsn), firstTimeline: firstTimeline, server: server, control: control)
+        try setAside.queueForArchive(local, end: lsn, segmentBytes: control.segmentBytes, input: input)
+        segments.subtract(local.map(\.number))
         var point = RecoveredPoint(lsn: lsn, timeline: timeline, target: settings.targetText, archivedSegments: segments.count)
         point.localSegments = local.isEmpty ? nil : local.count
         point.lastCommitAt = end.lastCommitAt
@@ -99,11 +107,36 @@ struct ArchiveRecovery: Sendable {
     private func requireEvidence(lsn: LSN, segments: Set<UInt64>, server: RecoveryServer, control: ControlData) throws(BastionError) {
         let segment = try server.archive.requests().first?.segment.name(segmentBytes: control.segmentBytes)
         guard lsn > .zero else { throw failure.inconsistent(segment: segment) }
-        // What an operator restored into a member continues by streaming, and a cold copy may precede all archived WAL.
-        guard !failure.isInPlace, settings.target == nil, settings.restoreCommand != nil, segments.isEmpty,
-            Files.exists(directory + "/backup_label.old")
+        // A method's cold copy may precede all archived WAL. An operator who asks for the recovery of one expects some.
+        guard requiresWholeArchive, settings.target == nil, settings.restoreCommand != nil, segments.isEmpty,
+            failure.isInPlace || Files.exists(directory + "/backup_label.old")
         else { return }
-        throw failure.emptyArchive(lsn: lsn, segment: segment)
+        throw try doubt(failure.emptyArchive(lsn: lsn, segment: segment))
+    }
+
+    /// `latest` must not leave out a history that the archive shows to be the cluster's.
+    private func requireNoRival(
+        end: WALPosition, firstTimeline: TimelineID, server: RecoveryServer, control: ControlData
+    ) async throws(BastionError) {
+        guard requiresWholeArchive, !settings.startsTimeline else { return }
+        // A repeated recovery begins where the last one ended.
+        let label: String = try Files.read(directory + "/backup_label.old") ?? ""
+        let labeled: TimelineID? = label.firstMatch(of: /START TIMELINE: (\d+)/).flatMap { UInt32($0.1) }.map { TimelineID($0) }
+        let probes: [WALPosition] = RivalHistory.probes(
+            end: end, history: try TimelineHistoryFile.read(end.timeline, in: directory + "/pg_wal"),
+            backupTimeline: labeled ?? firstTimeline, served: servedTimelines, segmentBytes: control.segmentBytes)
+        for probe in probes {
+            let name: String = WALSegment(timeline: probe.timeline, number: probe.lsn.rawValue / control.segmentBytes)
+                .name(segmentBytes: control.segmentBytes)
+            guard try await server.archive.contains(name) else { continue }
+            throw try doubt(failure.rival(timeline: probe.timeline, segment: name, end: end))
+        }
+    }
+
+    /// An operator can accept data that are recovered in place as they are.
+    private func doubt(_ error: BastionError) throws(BastionError) -> BastionError {
+        if failure.isInPlace { try DurableFiles.write("", to: input.doubtMark, lasting: false) }
+        return error
     }
 
     /// A gap counts only if a second run stops at the same place: a live cluster may have archived more in between.
@@ -166,7 +199,9 @@ struct ArchiveRecovery: Sendable {
         return end
     }
 
-    private var failure: RecoveryFailure { RecoveryFailure(settings: settings, isInPlace: directory == input.dataDirectory) }
+    private var failure: RecoveryFailure {
+        RecoveryFailure(settings: settings, isInPlace: directory == input.dataDirectory, node: input.nodeName)
+    }
     private var withoutTarget: RecoverySettings { RecoverySettings(timeline: settings.timeline) }
 
     private func control() async throws(BastionError) -> ControlData { try await ControlData(directory: directory, input: input) }

@@ -11,6 +11,8 @@ package struct DataRestore: Sendable {
     package var expectedSystemIdentifier: UInt64?
     /// Used if neither the method nor its program provides a `restore_command`.
     package var fallbackRestoreCommand: String?
+    /// As in `RecoveryRequest`.
+    package var servedTimelines: [WALPosition] = []
     /// false sets `archive_mode = off`: a new cluster must not write into the archive of one that may still be running.
     package var keepsArchiving: Bool = true
     private let input: PostgresSettingsInput
@@ -72,7 +74,7 @@ package struct DataRestore: Sendable {
         }
         return try await ArchiveRecovery(
             input: input, directory: tool.directory, settings: settings, reporter: reporter, isScratch: true,
-            query: query.map { ArchiveRecovery.Query(text: $0, database: database) }
+            query: query.map { ArchiveRecovery.Query(text: $0, database: database) }, servedTimelines: servedTimelines
         ).run()
     }
 
@@ -95,7 +97,9 @@ package struct DataRestore: Sendable {
             if !Files.exists(staged.path + "/backup_label") { try tool.flush() }
             var recovery = ArchiveRecovery(input: input, directory: staged.path, settings: settings, reporter: reporter)
             recovery.setAside = try await SetAsideWAL(input, control: try await ControlData(directory: staged.path, input: input))
+            recovery.servedTimelines = servedTimelines
             let point = try await recovery.run().point
+            try ArchiveLedger(input: input).write(nil)
             for place in places { try settle(place, tool: tool, reporter: reporter) }
             try AutoConfiguration.delete(["recovery_min_apply_delay"], in: staged.path)
             if !keepsArchiving { try disableArchiving(in: staged.path) }

@@ -7,6 +7,7 @@ struct RecoveryFailure {
     let settings: RecoverySettings
     /// The operator restored the files, so PostgreSQL's settings select the target.
     let isInPlace: Bool
+    let node: String
 
     /// Safety: the newest commits are in a segment that is not archived yet.
     private static let pushFirst: String =
@@ -72,6 +73,20 @@ struct RecoveryFailure {
             .notFound, "could not recover the backup to latest: restore_command found no WAL at all",
             detail: "only the backup's own WAL was replayed, up to LSN \(lsn)" + (segment.map { "; segment \($0) was not found" } ?? ""),
             hint: "check that restore_command reads the right archive, and that it is mounted; otherwise \(RecoveryFailure.pushFirst). "
-                + "Only if there is no more WAL, use the recovery target `immediate`, which leaves out every commit after the backup")
+                + "Only if the WAL archive has no more, " + (isInPlace ? acceptance : "use the recovery target `immediate`")
+                + ", which leaves out every commit after the backup")
     }
+
+    /// The archive has WAL of the cluster that the recovered history does not contain.
+    func rival(timeline: TimelineID, segment: String, end: WALPosition) -> BastionError {
+        let choice: String = isInPlace ? "recovery_target_timeline = " : "the target timeline "
+        return BastionError(
+            .preconditionFailed, "could not recover the backup to latest: the WAL archive has more than one history",
+            detail: "recovery ended at LSN \(end.lsn) on timeline \(end.timeline), and left out segment \(segment)",
+            hint: "a test restore may have archived its own timeline: restore again with \(choice)\(timeline). "
+                + "Only if timeline \(end.timeline) is the right one, " + (isInPlace ? acceptance : "name that instead")
+                + ", which leaves out the other's commits")
+    }
+
+    private var acceptance: String { "run `pgbastion resume --accept-primary \(node)`" }
 }

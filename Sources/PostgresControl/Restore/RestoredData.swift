@@ -13,6 +13,7 @@ struct RestoredData: Sendable {
         if input.restorePlan != nil { facts.hasBootstrapMethod = true }
         guard facts.dataDirectory == .present else { return }
         if facts.server == nil { facts.pendingRecovery = pendingRecovery }
+        if facts.pendingRecovery != nil, Files.exists(input.doubtMark) { facts.isRecoveryDoubtful = true }
         guard facts.pendingRecovery == nil, let stamp = FileStamp(input.recoveredPointFile),
             time(nil) - stamp.seconds < RestoredData.shownSeconds
         else { return }
@@ -55,7 +56,11 @@ struct RestoredData: Sendable {
         // SE1: even in the same directory these are other data, which may lack commits that this node acknowledged.
         try DataIdentity.drawn().write(input.dataIDFile)
         try DurableFiles.remove(input.markerFile)
-        let point = try await ArchiveRecovery(input: input, directory: directory, settings: settings, reporter: reporter).run().point
+        var recovery = ArchiveRecovery(input: input, directory: directory, settings: settings, reporter: reporter)
+        recovery.servedTimelines = request.servedTimelines ?? []
+        recovery.requiresWholeArchive = request.allowsTarget && request.isAccepted != true
+        let point = try await recovery.run().point
+        if request.allowsTarget { try ArchiveLedger(input: input).write(nil) }
         if request.allowsTarget { try AutoConfiguration.delete(["recovery_min_apply_delay"], in: directory) }
         try record(point, of: directory)
         return point
@@ -72,6 +77,7 @@ struct RestoredData: Sendable {
     /// Stores the result, and creates the configuration files that a backup of Debian's layout lacks.
     func record(_ point: RecoveredPoint, of directory: String) throws(BastionError) {
         let layout = layout(of: directory)
+        try DurableFiles.remove(input.doubtMark)
         if layout.configFile.hasPrefix(directory + "/") { try DurableFiles.remove(input.adoptedFile) }
         try AccessRuleFiles(input: input, layout: layout).writeFirstRules()
         if !Files.exists(layout.configFile) { try DurableFiles.write("", to: layout.configFile) }
@@ -86,4 +92,9 @@ struct RestoredData: Sendable {
     private func layout(of directory: String) -> ConfigurationLayout {
         ConfigurationLayout(input, major: DataDirectory.version(directory)?.major ?? 0, copy: directory)
     }
+}
+
+extension PostgresSettingsInput {
+    /// An archive recovery has ended without WAL that the archive may have.
+    var doubtMark: String { ownDirectory + "/recovery-doubtful" }
 }

@@ -11,7 +11,7 @@ struct WALArchive: Sendable {
 
     /// Limit: `restore_command` cannot list files. These distances behind the last segment are always probed, and the others up to
     /// `farthestProbe` for as long as `probeTime` lasts.
-    private static let segmentProbes: [UInt64] = [1, 2, 3, 4, 8, 16]
+    private static let segmentProbes: [UInt64] = [1, 2, 3] + (2...14).map { (power: UInt64) -> UInt64 in 1 << power }
     private static let farthestProbe: UInt64 = 128
     private static let probeTime: Duration = .seconds(1)
 
@@ -94,7 +94,8 @@ struct WALArchive: Sendable {
             return "\(problem), but timeline \(timeline) begins later, at \(fork)"
         }
         let deadline = Deadline.after(WALArchive.probeTime)
-        for distance in 1...WALArchive.farthestProbe where !deadline.isOver || WALArchive.segmentProbes.contains(distance) {
+        let distances: [UInt64] = Set(1...WALArchive.farthestProbe).union(WALArchive.segmentProbes).sorted()
+        for distance in distances where !deadline.isOver || WALArchive.segmentProbes.contains(distance) {
             if try await contains(name(last + distance)) { return "\(problem), but the archive has \(name(last + distance))" }
         }
         return nil
@@ -110,7 +111,7 @@ struct WALArchive: Sendable {
         return (requested, [])
     }
 
-    private func contains(_ name: String) async throws(BastionError) -> Bool { try await fetch(name) { _ in true } ?? false }
+    func contains(_ name: String) async throws(BastionError) -> Bool { try await fetch(name) { _ in true } ?? false }
 
     /// What `read` makes of a temporary copy; nil if the archive does not have the file.
     private func fetch<Value: Sendable>(

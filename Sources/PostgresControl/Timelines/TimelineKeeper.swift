@@ -92,7 +92,6 @@ actor TimelineKeeper: ServerComponent {
                 // `repair` has waited for its turn, and would otherwise find this round writing.
                 guard !isRepairing else { return (newest, .milliseconds(200)) }
                 try await fill(facts, subject: subject, archive: isOther ? nil : archive, verified: verified)
-                try await archiver.unblockArchiver(timeline: facts.timeline)
             } else if try await archive?.survey(timeline: facts.timeline, history: facts.history, verified: verified).gaps().isEmpty ?? true
             {
                 verified = facts.timeline

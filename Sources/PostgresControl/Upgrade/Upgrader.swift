@@ -31,8 +31,10 @@ actor Upgrader: ServerComponent {
         case .interrupt: try LeftoverPrograms.end(dataDirectory: input.dataDirectory)
         case .restore: try restore(upgrade: upgrade)
         case .quarantine: try await quarantine(upgrade: upgrade)
-        case .deleteUnused: try deleteUnused(upgrade: upgrade)
-        case .analyze: try await analyze()
+        case .deleteUnused:
+            if upgrade.isRollingBack, upgrade.wasPromoted, upgrade.retained?.rawValue == input.nodeName { await restoreStanza() }
+            try deleteUnused(upgrade: upgrade)
+        case .analyze: try await finish()
         }
     }
 
@@ -140,6 +142,30 @@ actor Upgrader: ServerComponent {
         try LocalFiles(input).deleteSaved()
     }
 
+    /// Beside the clients' work. Archiving is resumed first, and one failure does not prevent the rest.
+    private func finish() async throws(BastionError) {
+        var failures: [String] = []
+        var pgBackRest: PgBackRestUpgrade?
+        do throws(BastionError) {
+            let found: PgBackRestUpgrade? = try await self.pgBackRest()
+            try await found?.upgradeStanza()
+            pgBackRest = found
+        } catch {
+            failures.append(error.description)
+        }
+        do throws(BastionError) { try await analyze() } catch { failures.append("ANALYZE failed: \(error.description)") }
+        do throws(BastionError) { try await pgBackRest?.takeFullBackup() } catch { failures.append(error.description) }
+        guard failures.isEmpty else { throw BastionError(.failed, failures.joined(separator: "; ")) }
+    }
+
+    /// nil unless the server archives with pgBackRest.
+    private func pgBackRest() async throws(BastionError) -> PgBackRestUpgrade? {
+        guard try await configured("archive_mode", try layout()) != "off",
+            let archive = PgBackRestArchive(archiveCommand: try await configured("archive_command", try layout()))
+        else { return nil }
+        return PgBackRestUpgrade(archive: archive, input: input, major: try version().major)
+    }
+
     private func analyze() async throws(BastionError) {
         let version: PostgresVersion = try version()
         let options: String = SessionOptions.text(version.sessionOptions.merging(["synchronous_commit": "local"]) { _, own in own })
@@ -175,6 +201,11 @@ actor Upgrader: ServerComponent {
     }
 
     // MARK: Rollback and end
+
+    /// A rollback does not depend on the repository. If this fails, `status` shows that archiving fails.
+    private func restoreStanza() async {
+        do throws(BastionError) { try await pgBackRest()?.upgradeStanza() } catch { return }
+    }
 
     private func restore(upgrade: PostgresUpgrade) throws(BastionError) {
         var journal: UpgradeJournal = try requireJournal(of: upgrade)

@@ -236,7 +236,7 @@ package final class SimDaemon {
             sim.tell("\(machine.name) answers: \(result)")
             replies.removeValue(forKey: id)?(result)
         // The simulator compares whole states (CH5).
-        case .readConfirmed, .measured, .digest, .authority, .access, .primaryDependencies: break
+        case .readConfirmed, .measured, .digest, .authority, .access, .primaryDependencies, .archiveNews: break
         case .persistProgress(let progress): machine.disk.progress = progress
         case .hook(let call): run(call)
         case .archive(let snapshot): sim.restore?.archived(snapshot)
