@@ -151,6 +151,10 @@ package struct StoppedServer: Sendable, Codable, Hashable {
     package var hasBackupLabel: Bool?
     /// What the consumers of its logical slots had confirmed; nil when the reader does not say.
     package var slots: [String: LSN]?
+    /// AG28: files of unlogged relations whose data a start in place would keep; nil: there are none, or it needs recovery.
+    package var unloggedFiles: [String]?
+    /// Of a standby: `recovery_min_apply_delay` in its configuration; nil when it is 0.
+    package var applyDelay: String?
     package var history: [TimelineSwitch]
     package init(
         control: ControlFile, end: WALPosition, isCleanShutdown: Bool, wasStandby: Bool, history: [TimelineSwitch]

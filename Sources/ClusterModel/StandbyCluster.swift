@@ -44,6 +44,21 @@ package enum UpstreamCheck: String, Sendable, CaseIterable {
     case notDiverged = "upstream.not_diverged"
 }
 
+/// The checks of a standby cluster's promotion that need an answer from the other cluster.
+package enum PromotionCheck: String, Sendable, CaseIterable {
+    case notWritable = "upstream.not_writable"
+    case shutDown = "upstream.shut_down"
+}
+
+/// What the upstream's address answers to a standby cluster.
+package enum UpstreamAnswer: Sendable, Hashable {
+    case writable
+    case standby
+    /// Its machine or its proxy says that no server accepts connections there.
+    case notServing
+    case unknown(String)
+}
+
 /// How a cluster that follows another one stands.
 package struct StandbyView: Sendable, Codable, Hashable {
     package var upstream: StandbyUpstream

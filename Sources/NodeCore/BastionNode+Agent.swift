@@ -17,6 +17,7 @@ extension BastionNode {
         context.inheritedStandbys = policy.settings.inheritedStandbys
         context.localParameters = policy.settings.localParameters
         context.promoteTimeout = policy.settings.promoteTimeout
+        context.knownPositions = progressRecorder.progress.positions
         return context
     }
 
@@ -73,7 +74,8 @@ extension BastionNode {
             agent.started(action, now: now)
             effects.append(.act(id: id, action))
             AgentEvents.logStart(of: action, on: identity.name, state: state, facts: facts, agent: agent, effects: &effects)
-        case .startStandby: if actions.admit(step, now: now) { effects.append(.startStandby(mayReplaceGuard: agentContext.mayReplaceGuard)) }
+        case .startStandby:
+            if actions.admit(step, now: now) { effects.append(.startStandby(mayReplaceGuard: agentContext.mayReplaceGuard)) }
         case .startInPlace(let token): if actions.admit(step, now: now) { effects.append(.startInPlace(token)) }
         case .adopt(let role): if actions.admit(step, now: now) { effects.append(.adopt(role)) }
         case .order(let order): if actions.admit(step, now: now) { effects.append(.orderGuard(order)) }

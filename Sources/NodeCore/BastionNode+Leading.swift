@@ -36,7 +36,7 @@ extension BastionNode {
         var context = PolicyContext(
             state: state, reports: reports.byNode, ledger: ledger, now: now, leader: identity.name,
             nextIndex: raft.lastIndex.next.rawValue, reportMaxAge: policy.settings.reportMaxAge)
-        context.startedAt = startedAt
+        (context.startedAt, context.wallTime) = (startedAt, wallTime)
         return context
     }
 

@@ -87,9 +87,7 @@ extension BastionNode {
 
     mutating func goOnStopping() {
         guard shutdown.isStopping else { return }
-        let request: HoldRequest? = shutdown.advance(
-            state: state, guardStatus: guardStatus, isLeader: raft.role == .leader,
-            knowsEndOfWAL: reports[identity.name]?.report.stopped != nil, now: now, effects: &effects)
+        let request: HoldRequest? = shutdown.advance(observed: observed, guardStatus: guardStatus, effects: &effects)
         if let request { askForHold(request) }
     }
 

@@ -66,7 +66,7 @@ extension BastionNode {
 
     private mutating func released(_ token: FencingToken, _ incarnation: GuardIncarnation, _ evidence: ReleaseEvidence) {
         guard let primary = state.primary, primary.token == token, primary.guardIncarnation == incarnation,
-            primary.released == nil, !proposals.hasPendingPolicyCommand
+            primary.released == nil, !proposals.hasPendingPolicyCommand, UnloggedStop.record(in: state) == nil
         else { return }
         let release = ClusterCommand.recordRelease(token: token, guardIncarnation: incarnation, evidence: evidence)
         proposeBlockingPolicy(release, rules: ["LE10", "LE11"])

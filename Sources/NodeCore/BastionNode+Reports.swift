@@ -40,7 +40,7 @@ extension BastionNode {
     private mutating func reportWitness() {
         guard state.cluster != nil else { return }
         var own = NodeReport(node: identity.name, memberID: identity.memberID, version: identity.version)
-        own.apiURL = identity.apiURL
+        (own.apiURL, own.isStopping) = (identity.apiURL, shutdown.isStopping)
         own.agentState = AgentState.running.rawValue
         own.site = policy.settings.site
         own.programLevel = identity.programLevel

@@ -79,6 +79,9 @@ struct FactCollector {
         assessment.restartObstacle = report?.facts?.server == nil ? nil : report?.facts?.readiness?.restartObstacle
         assessment.takeoverObstacle = report?.facts?.readiness?.promotionObstacle ?? replayObstacle(promoting: record.name)
         assessment.difference = report?.facts?.readiness?.difference
+        if state.primary?.node == record.name, report?.facts?.server != nil || UnloggedStop.record(in: state) != nil {
+            assessment.unloggedRelations = UnloggedStop.relations(state: state, primary: report)
+        }
         return assessment
     }
 

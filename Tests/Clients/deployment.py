@@ -41,7 +41,7 @@ class Deployment(Cluster):
         first.start()
         wait("the first node serves", 90, lambda: self.is_whole(1))
         # Before the others join, so that only one server has to restart.
-        first.pgbastion("pgconfig", "set", f"max_connections={self.max_connections}", "--yes")
+        first.pgbastion("pgconfig", "set", f"max_connections={self.max_connections}", "cluster.unlogged_tables=disposable", "--yes")
         first.pgbastion("node", "restart", first.name, "--postgres", "--yes")
         wait("max_connections is raised", 60, lambda: self.is_whole(1) and first.ask("SHOW max_connections") == str(self.max_connections))
         self.sql(f"CREATE ROLE {USER} LOGIN PASSWORD '{PASSWORD}'", f"CREATE DATABASE {DATABASE} OWNER {USER}", database="postgres")

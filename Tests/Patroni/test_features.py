@@ -326,7 +326,8 @@ def failback(new_cluster):
     wait("it follows the proxy", 60, lambda: new.ask("SELECT active FROM pg_replication_slots WHERE slot_name = 'blue'") == "t")
 
     # Both are writable, by an operator's mistake.
-    old.pgbastion("standby", "promote", "--confirm", "blue")
+    refused(old, "standby promote --confirm blue", 3, "it accepts writes")
+    old.pgbastion("standby", "promote", "--confirm", "blue", "--override", "upstream.not_writable")
     old.ask("INSERT INTO acknowledged VALUES (3)")
     new.ask("INSERT INTO acknowledged VALUES (4)")
     demote_green = f"standby demote 127.0.0.1:{old.port} --confirm green"

@@ -146,7 +146,7 @@ class Story:
         self.write()
         wait("it follows", 60, lambda: [found.get("standing") for found in node.status().get("nodes") or []] == ["ready"])
         wait("it has every row", 20, lambda: self.count(node) == self.rows)
-        node.pgbastion("standby", "promote", "--confirm", other.name)
+        node.pgbastion("standby", "promote", "--confirm", other.name, "--override", "upstream.not_writable")
         wait("it can be written to", 30, lambda: node.through("INSERT INTO story VALUES (0)") is None)
 
     STEPS = (

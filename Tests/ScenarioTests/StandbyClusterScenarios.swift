@@ -104,7 +104,7 @@ extension ScenarioTests {
                 }
                 try hold(
                     Shell.run("curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:\(node.apiPort)/health").output == "503", "health")
-                try await expect(new.call("standby.promote", through: node, wait: .seconds(60)))
+                try await expect(new.call("standby.promote", #"{"assume_dead":true}"#, through: node, wait: .seconds(60)))
                 try await new.wait("a primary", seconds: 60) { try await new.rest(node).primary?.phase == "serving" }
                 _ = try SimpleQuery.column("INSERT INTO \(CommitProbe.table) VALUES (8)", on: new.clientConnection(node))
                 try hold(

@@ -31,6 +31,13 @@ package struct ChangeChecks: Sendable {
         }
         review.ask("replica.has_logical_slots", replica.slotObjection)
         review.ask("replica.can_take_over", replica.takeoverObjection)
+        reviewUnloggedData(&review, overridable: false)
+    }
+
+    /// AG28. Only the commands for an emergency can override it: a switchover or demotion checks again after the shutdown.
+    package func reviewUnloggedData(_ review: inout ChangeReview, overridable: Bool) {
+        guard let names = facts.primary.flatMap({ facts.node(named: $0.name) })?.assessment.unloggedRelations else { return }
+        review.ask(UnloggedData.checkID, UnloggedData.refusal(names: names, overridable: overridable))
     }
 
     /// The replicas among which a switchover without a target chooses.
@@ -70,6 +77,7 @@ package struct ChangeChecks: Sendable {
         if let refusal = standbyRefusal { return review.ask("one_primary", refusal) }
         review.ask("no_operation_in_progress", mayStartFailover ? nil : operationInProgress)
         guard let primary = facts.primary else { return }
+        reviewUnloggedData(&review, overridable: true)
         if let target {
             review.ask(["node.is_replica", "node.healthy"], objection(toPromoting: target, acceptsUnverifiedData: acceptsUnverifiedData))
             if let node = facts.node(named: target), node.assessment.difference != nil {
@@ -121,6 +129,7 @@ package struct ChangeChecks: Sendable {
 
     package func reviewFence(_ review: inout ChangeReview, node: ClusterFacts.Node) {
         review.ask("node.has_data", !node.isWitness, or: "node \"\(node.name)\" is a witness and never writable")
+        if facts.isPrimary(node.name) { reviewUnloggedData(&review, overridable: true) }
         guard let running = facts.operation, running.involves(node.name) else { return }
         review.ask("no_operation_in_progress", running.allowsFence ? nil : operationInProgress)
     }

@@ -142,6 +142,8 @@ package struct NodeAssessment: Sendable, Codable, Hashable {
     package var takeoverObstacle: String?
     /// Why it would not give the primary's answers. It is promoted only if an operator names it.
     package var difference: String?
+    /// The unlogged relations that it would lose with the primary role; absent if they are disposable.
+    package var unloggedRelations: String?
 
     package init(standing: String) { self.standing = standing }
 }

@@ -22,6 +22,8 @@ package struct Readiness: Sendable, Codable, Hashable {
     package var replicationError: String?
     /// nil until they were read, or if the node's version does not read them.
     package var dependencies: DataDependencies?
+    /// AG28: of a primary, the first few unlogged relations that have data; nil if there are none.
+    package var unloggedRelations: [String]?
     /// SE13: why this replica would not give the primary's answers. It is also the first of `problems`.
     package private(set) var difference: String?
 

@@ -19,6 +19,11 @@ package struct RewindPlan: Sendable, Hashable {
         recoveryStep = stopped.isCleanShutdown ? nil : ownsEndOfTimeline ? .stage : .displace
     }
 
+    /// AG29: whether WAL that may hold acknowledged commits can be saved in full.
+    package static func fitsInFull(segments: Int, segmentBytes: UInt64, freeBytes: UInt64) -> Bool {
+        UInt64(segments) * segmentBytes <= freeBytes / 2
+    }
+
     /// How many segments are saved, counted from the fork.
     package static func savedSegments(of diverged: Int, segmentBytes: UInt64, freeBytes: UInt64) -> Int {
         min(diverged, Int(min(maximumSavedBytes, freeBytes / freeSpaceDivisor) / segmentBytes))

@@ -27,6 +27,8 @@ package struct AgentContext: Sendable {
     package var localParameters: [String: String] = [:]
     /// The Raft leader abandons a promotion that takes longer.
     package var promoteTimeout: Duration = .seconds(10)
+    /// SE12: how far each node's WAL is known to have come.
+    package var knownPositions: [NodeName: KnownPosition] = [:]
     package init(
         state: ClusterState, now: ClockStamp, me: NodeName, memberID: MemberID, mayInitialise: Bool,
         guardStatus: GuardStatus?, facts: PostgresFacts?, leaderReport: ClusterReport?, pledgedBallot: FencingToken
@@ -72,6 +74,28 @@ package struct AgentContext: Sendable {
     }
     /// The lineage that local data is compared with.
     package var lineage: Lineage? { state.servedLineage }
+
+    /// A switchover or a major upgrade waits until this node has the last record of the old primary.
+    var isAwaited: Bool {
+        if let upgrade = state.postgresUpgrade, upgrade.phase == .stop { return true }
+        return state.operation?.phase == .stop && state.operation?.to == me
+    }
+
+    /// Where a directive's data come from in a cluster with a primary.
+    func reinitializationOrigin(of directive: DirectiveRecord) -> (endpoint: PostgresEndpoint, slot: String?, timeline: TimelineID?)? {
+        guard let primary = state.primary, primary.phase == .serving, primary.node != me else { return nil }
+        let source = directive.params["from"].flatMap { NodeName($0) } ?? primary.node
+        return state.endpoint(of: source).map { ($0, ownSlot, primary.timeline) }
+    }
+
+    /// AG18: an idle primary would never reach the position from which such a replica wants to stream.
+    func isBehindRequestedWAL(_ server: ServerFacts) -> Bool {
+        guard let end = server.flushLSN else { return false }
+        return state.dataNodes.contains { node in
+            guard let replica = report(of: node.name)?.facts?.server, replica.timeline != server.timeline else { return false }
+            return lineage?.continuationAwaited(by: replica).map { $0 > end } ?? false
+        }
+    }
 }
 
 package enum PromotionPermission: Sendable, Hashable {

@@ -25,6 +25,12 @@ struct AgentMemory: Sendable {
     var promotion: PromotionTracker = PromotionTracker()
     var failedToken: FencingToken?
     var failure: String?
+    /// The last token whose release this daemon has sent.
+    var releasedToken: FencingToken?
+    /// AG29: this node's position was known when an operator chose the restored cluster's primary.
+    private(set) var wasComparedAfterRestore: Bool = false
+    /// AG29: the server was stopped because it had replayed all its WAL, and that has diverged.
+    var hasReplayedDivergedWAL: Bool = false
     var physicalSlots: PhysicalSlotTracker = PhysicalSlotTracker()
     /// AG26: the logical ones.
     var slots = SlotMemory()
@@ -68,7 +74,10 @@ struct AgentMemory: Sendable {
 
     mutating func observe(_ c: AgentContext) {
         let runs = c.guardStatus?.postmasterPID != nil
-        if runs && !wasRunning { stopped = nil }
+        if runs && !wasRunning { (stopped, hasReplayedDivergedWAL) = (nil, false) }
+        if let barrier = c.state.barrier, barrier.accepted == nil, c.record != nil, c.server != nil || stopped != nil {
+            wasComparedAfterRestore = true
+        }
         if !runs && wasRunning {
             startAskedAt = nil
             stopped = nil

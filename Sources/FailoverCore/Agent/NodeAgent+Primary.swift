@@ -12,7 +12,11 @@ extension NodeAgent {
         guard c.guardStatus?.postmasterPID != nil else {
             // It was promoted and ended before that was recorded: it is restarted in place once it is (DE1).
             if memory.promotion.report?.token == primary.token { return [.watchClosely] }
-            return startAsStandby(settings(upstream: nil, c), c)
+            guard UnloggedRestart.isAdoption(primary: primary, memory: memory, c) else {
+                return startAsStandby(settings(upstream: nil, c), c)
+            }
+            guard c.holdsLease, c.isStopped, memory.retryAt == nil else { return [.watchClosely] }
+            return [.order(.resume(token: primary.token, incarnation: primary.guardIncarnation))] + startInPlace(primary, c)
         }
         guard let server = c.server else { return [.watchClosely] }
         guard server.isInRecovery else {
@@ -157,7 +161,7 @@ extension NodeAgent {
 
     private mutating func background(_ primary: PrimaryRecord, _ server: ServerFacts, _ c: AgentContext) -> [AgentStep] {
         guard memory.backgroundJob == nil, memory.retryAt == nil else { return [] }
-        if isBehindRequestedWAL(server, c) { return [.act(.leaveGap)] }
+        if c.isBehindRequestedWAL(server) { return [.act(.leaveGap)] }
         if let confirmed = memory.slots.takeConfirmed() { return [.act(.advanceSlots(confirmed))] }
         if let step = slots(c) ?? moveSlots(primary, server, c) ?? keepPermanentSlots(server, c) { return [step] }
         if memory.promotion.takeCheckpoint(token: primary.token) {
@@ -165,15 +169,6 @@ extension NodeAgent {
             return [.act(.checkpoint)]
         }
         return c.facts?.unfinishedJob != nil ? [.act(.finishRejoin)] : []
-    }
-
-    /// AG18: an idle primary would never reach the position from which such a replica wants to stream.
-    private func isBehindRequestedWAL(_ server: ServerFacts, _ c: AgentContext) -> Bool {
-        guard let end = server.flushLSN else { return false }
-        return c.state.dataNodes.contains { node in
-            guard let replica = c.report(of: node.name)?.facts?.server, replica.timeline != server.timeline else { return false }
-            return c.lineage?.continuationAwaited(by: replica).map { $0 > end } ?? false
-        }
     }
 
     /// AG20: a physical slot for every other data node. A replica tagged `nostream` neither gets nor keeps any.

@@ -39,9 +39,7 @@ extension NodeAgent {
         case .fits: return AgentDecision(.starting, startAsStandby(wanted, c))
         case .diverged(let why):
             if primaryMayHaveMovedOn(stopped, primary, c) { return AgentDecision(.starting, [.watchClosely]) }
-            if let contradiction = RevertedData.contradiction(by: c.me, stopped: stopped, in: c.state) {
-                return AgentDecision(.failed(contradiction))
-            }
+            if let objection = DivergedData(stopped: stopped, c).objection(memory: memory) { return AgentDecision(.failed(objection)) }
             return rejoin(upstream, stopped, primary, cause: why, c)
         }
     }
@@ -85,7 +83,7 @@ extension NodeAgent {
         }
         if streams, c.facts?.unfinishedJob != nil, memory.backgroundJob == nil { return [.act(.finishRejoin)] }
         if !streams, hasDiverged(server, primary, c) {
-            memory.completedJobDiverged = c.facts?.unfinishedJob != nil
+            (memory.completedJobDiverged, memory.hasReplayedDivergedWAL) = (c.facts?.unfinishedJob != nil, true)
             return [.order(.stop(budgetMilliseconds: 3000))]
         }
         if let restart = restartForBlockedTimeline(server: server, context: c) { return restart }
@@ -105,13 +103,7 @@ extension NodeAgent {
         {
             return [step]
         }
-        return streams && !isAwaited(c) ? [] : [.watchClosely]
-    }
-
-    /// A switchover or a major upgrade waits until this node has the last record of the old primary.
-    private func isAwaited(_ c: AgentContext) -> Bool {
-        if let upgrade = c.state.postgresUpgrade, upgrade.phase == .stop { return true }
-        return c.state.operation?.phase == .stop && c.state.operation?.to == c.me
+        return streams && !c.isAwaited ? [] : [.watchClosely]
     }
 
     /// After a failover: PostgreSQL connects to the new primary only when everything it has is replayed, and until this replica streams
@@ -147,23 +139,25 @@ extension NodeAgent {
     private mutating func rejoin(
         _ upstream: PostgresEndpoint, _ stopped: StoppedServer, _ primary: PrimaryRecord, cause: String, _ c: AgentContext
     ) -> AgentDecision {
-        let canRewind = (stopped.control.hasChecksums || stopped.control.logHints) && !memory.rewindFailed
-        guard canRewind, stopped.end.timeline != primary.timeline else {
-            let detail: String =
-                canRewind
-                ? "it is on the primary's timeline" : memory.rewindFailed ? "pg_rewind failed" : "checksums and wal_log_hints are off"
-            return clone(upstream, reason: "\(cause), and it cannot be rewound: \(detail)", cause: cause, c)
+        let data: DivergedData = DivergedData(stopped: stopped, c)
+        if data.awaitsOtherCopy(memory: memory) { return AgentDecision(.copying(cause: cause), [.watchClosely]) }
+        if let obstacle = data.obstacleToRewind(primary: primary, memory: memory) {
+            let reason: String = "\(cause), and it cannot be rewound: \(obstacle)"
+            return clone(upstream, reason: reason, cause: reason, keeping: data.retention, c)
         }
         guard hasCheckpoint(primary, c) else { return AgentDecision(.awaitingCheckpoint(of: primary.node, cause: cause), [.watchClosely]) }
         return AgentDecision(.copying(cause: cause), memory.copies.isOver(for: upstream, c.now) ? [.act(.rewind(source: upstream))] : [])
     }
 
-    private mutating func clone(_ primary: PostgresEndpoint, reason: String, cause: String? = nil, _ c: AgentContext) -> AgentDecision {
+    private mutating func clone(
+        _ primary: PostgresEndpoint, reason: String, cause: String? = nil, keeping seconds: UInt64? = nil, _ c: AgentContext
+    ) -> AgentDecision {
         memory.cloneReason = reason
         let copying: Situation = .copying(cause: cause)
         guard !awaitsLocalCloneSource(under: primary.node, context: c) else { return AgentDecision(copying, [.watchClosely]) }
         let source = cloneSource(under: primary.node, c) ?? primary
-        return AgentDecision(copying, memory.copies.isOver(for: source, c.now) ? [.act(.clone(source: source, slot: c.ownSlot))] : [])
+        let action: PostgresAction = .clone(source: source, slot: c.ownSlot, keepOldSeconds: seconds)
+        return AgentDecision(copying, memory.copies.isOver(for: source, c.now) ? [.act(action)] : [])
     }
 
     /// AG14: a start is always as standby.
@@ -182,7 +176,9 @@ extension NodeAgent {
         if c.state.lastToken == .never {
             guard c.mayInitialise, c.state.cluster != nil else { return [] }
             guard c.facts?.dataDirectory == .present else { return [.act(.initialize)] }
-            return startAsStandby(settings(upstream: nil, c), c)
+            if memory.stopped == nil, (c.facts?.control?.state ?? .shutDown) == .shutDown { return [.act(.inspectStopped), .watchClosely] }
+            // AG28: with unlogged data it waits for its lease, and then starts in place.
+            return memory.stopped?.unloggedFiles == nil ? startAsStandby(settings(upstream: nil, c), c) : [.watchClosely]
         }
         guard c.facts?.dataDirectory == .present, c.state.paused == nil else { return [] }
         if let job = c.facts?.unfinishedJob {
@@ -263,8 +259,6 @@ extension NodeAgent {
         if let standby = c.state.standby, standby.endedBy == nil {
             return cloneOrigin(standby, c).map { ($0.endpoint, $0.slot, nil) }
         }
-        guard let primary = c.state.primary, primary.phase == .serving, primary.node != c.me else { return nil }
-        let source = directive.params["from"].flatMap { NodeName($0) } ?? primary.node
-        return c.state.endpoint(of: source).map { ($0, c.ownSlot, primary.timeline) }
+        return c.reinitializationOrigin(of: directive)
     }
 }

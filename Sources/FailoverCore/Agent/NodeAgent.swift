@@ -64,6 +64,7 @@ package struct NodeAgent: Sendable {
         }
         if let steps = endStuckStart(c) { return AgentDecision(.stopping, steps) }
         if let decision = reinitialize(c) { return decision }
+        if let steps = UnloggedRestart.steps(memory: &memory, c) { return AgentDecision(.stoppedPrimary, steps) }
         if let steps = restart(c) { return AgentDecision(.stopping, steps) }
         if let steps = giveUpIfEnded(c) ?? confirmDemotion(c) { return AgentDecision(.withoutPrimary, steps) }
         if needsLargerSettings(c) { return AgentDecision(.stopping, [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]) }
@@ -107,7 +108,7 @@ package struct NodeAgent: Sendable {
     /// LE10: the next primary may wait for this, so a look at the files of the stopped server does not hold it up.
     mutating func giveUpIfEnded(_ c: AgentContext) -> [AgentStep]? {
         guard let primary = c.state.primary, primary.node == c.me, primary.memberID == c.memberID,
-            primary.phase == .ended || c.isFencedForPrimary
+            primary.phase == .ended || (c.isFencedForPrimary && !UnloggedRestart.keepsToken(memory: memory, c))
         else { return nil }
         return giveUp(c)
     }
@@ -120,6 +121,7 @@ package struct NodeAgent: Sendable {
         if status.state == .fenced, status.token == primary.token {
             let clean = memory.stopped?.isCleanShutdown == true
             let evidence = ReleaseEvidence(manner: clean ? .cleanStop : .fenced, endOfWAL: memory.stopped?.end)
+            memory.releasedToken = primary.token
             return [.release(primary.token, status.incarnation, evidence), .watchClosely]
         }
         // A planned stop that waits for its checkpoint is cut short as well.

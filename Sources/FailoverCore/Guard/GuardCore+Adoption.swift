@@ -145,7 +145,7 @@ extension GuardOrder {
         switch self {
         case .adopt(let request): request.role == .accepted
         case .stop, .fence, .status, .ping: true
-        case .arm, .startStandby, .startInPlace, .promote, .reload, .hold, .lower: false
+        case .arm, .startStandby, .startInPlace, .resume, .promote, .reload, .hold, .lower: false
         }
     }
 }

@@ -16,18 +16,12 @@ extension GuardCore {
         hasPostmaster = false
         status.postmasterPID = nil
         status.isAdopted = nil
-        status.lastExit = PostmasterExit(cause: exitCause, waitStatus: waitStatus)
+        status.lastExit = PostmasterExit(cause: .init(state: status.state, stop: stopping), waitStatus: waitStatus)
         fencing?.killAt = nil
         // A postmaster that ends in order has waited for all its processes: one look confirms it.
         sweeping = waitStatus == 0 ? Sweeping(kills: true, emptyPasses: Self.emptyPassesNeeded - 1) : nil
         guard suspension == nil else { return attendSuspension(&out) }
         sweep(kills: true, &out)
-    }
-
-    private var exitCause: PostmasterExit.Cause {
-        if status.state == .fencing { return .fenced }
-        guard status.state == .stopping, let stopping else { return .unexpected }
-        return stopping.isClean ? .ordered : .fenced
     }
 
     /// SW1: only the escalation of a stop is postponed. Fencing does not consult the stop plan (LE4).
@@ -80,6 +74,16 @@ extension GuardCore {
         writableToken = nil
         knowsDirectory = hasPostmaster
         if status.state == .fenced { status.token = .never }
+    }
+}
+
+extension PostmasterExit.Cause {
+    fileprivate init(state: GuardState, stop: GuardCore.StopPlan?) {
+        if state == .stopping, let stop {
+            self = stop.isClean ? .ordered : .fenced
+        } else {
+            self = state == .fencing ? .fenced : .unexpected
+        }
     }
 }
 

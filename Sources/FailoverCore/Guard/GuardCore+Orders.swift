@@ -23,6 +23,7 @@ extension GuardCore {
         case .startInPlace(let spec, let token):
             noteBeforeStart(processes, &out)
             startInPlace(spec, token, standbySignal: standbySignal, &out)
+        case .resume(let token, let incarnation): resume(token: token, incarnation: incarnation, &out)
         case .adopt(let request): adopt(request, standbySignal: standbySignal, mismatch: mismatch, &out)
         case .promote(let token): promote(token, &out)
         case .stop(let milliseconds): if hasPostmaster { orderedStop(budget: .milliseconds(milliseconds), &out) }
@@ -94,7 +95,7 @@ extension GuardCore {
         switch lowering {
         case .endHold(let id):
             if hold?.id == id { after.hold = nil }
-            after.rememberEndedHold(id)
+            if !endedHolds.contains(id) { after.endedHolds = Array((endedHolds + [id]).suffix(64)) }
         case .duration(let milliseconds, _):
             after.lease = lease.lowered(to: .milliseconds(milliseconds), at: out.now)
         case .timed(let milliseconds):
@@ -111,10 +112,15 @@ extension GuardCore {
         self = after
     }
 
-    private mutating func rememberEndedHold(_ id: UInt64) {
-        guard !endedHolds.contains(id) else { return }
-        endedHolds.append(id)
-        if endedHolds.count > 64 { endedHolds.removeFirst() }
+    /// Safety: this gives no lease. The server starts only under a new grant, which the Raft leader issues until the token ends (LE6).
+    private mutating func resume(token: FencingToken, incarnation: GuardIncarnation, _ out: inout Output) {
+        if let refusal = refusalOfStart() { return out.refuse(refusal.rule, refusal.reason) }
+        if token < max(status.highestToken, status.highestFenced, FencingToken(1)) { return out.refuse("GU4", "a newer token exists") }
+        writableToken = token
+        guard !hasLease else { return }
+        let former: FencingToken = FencingToken(token.rawValue - 1)
+        (status.incarnation, status.highestFenced, oldTokens) = (incarnation, min(status.highestFenced, former), min(oldTokens, former))
+        if status.state == .fenced { status.token = .never }
     }
 
     // MARK: The server

@@ -16,6 +16,9 @@ package enum GuardOrder: Sendable, Codable, Hashable {
     case startStandby(PostmasterSpec)
     /// Start the crashed server of the same token again without `standby.signal` (DE1).
     case startInPlace(PostmasterSpec, token: FencingToken)
+    /// AG28: the server was shut down cleanly as the primary of `token`, which has not ended. The guard takes the place of the one that
+    /// the token was assigned to, so that it may get the lease again and start the server in place.
+    case resume(token: FencingToken, incarnation: GuardIncarnation)
     /// Take over a running postmaster that nobody here started (AG5); refused unless it is what it seems (D61).
     case adopt(AdoptionRequest)
     /// Write the `promote` file and send SIGUSR1, as `pg_ctl promote` does.

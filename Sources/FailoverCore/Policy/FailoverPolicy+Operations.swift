@@ -33,10 +33,11 @@ extension FailoverPolicy {
         }
         // An adopted primary keeps the timeline it is on (AG5, D68). Of a restored cluster only the data knows the last timeline.
         let isAdopted = guardStatus.state == .primary && report.facts?.server?.isInRecovery == false
-        let keeps = isAdopted && (c.state.barrier != nil || (basis == .never && timeline == c.state.lastTimeline))
+        let isFirst: Bool = basis == .never && timeline == c.state.lastTimeline
+        let keeps = isAdopted ? c.state.barrier != nil || isFirst : isFirst && report.stopped?.unloggedFiles != nil
         let known = max(c.state.lastTimeline, timeline)
         let last = c.state.barrier == nil ? c.state.lastTimeline : TimelineID(known.rawValue + ClusterState.restoredTimelineGap)
-        let parent = keeps ? report.facts?.server?.history.last?.timeline ?? TimelineID(0) : timeline
+        let parent = keeps ? (report.facts?.server?.history ?? report.stopped?.history)?.last?.timeline ?? TimelineID(0) : timeline
         let primary = AckRule.Member(node: name, dataID: report.facts?.dataID)
         let assignment = Assignment(
             token: operation.ballot, node: name, memberID: node.memberID, guardIncarnation: guardStatus.incarnation,

@@ -34,7 +34,9 @@ extension FailoverPolicy {
 
     private mutating func watchServing(_ primary: PrimaryRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
         let report = c.fresh(primary.node)
-        if let report, report.hasStoppedUnderLease {
+        if let wait = UnloggedStop.watch(c, &d) {
+            memory.explanation = wait
+        } else if let report, report.hasStoppedUnderLease {
             afterCrash(primary, report, c, &d)
         } else if watchLease(primary, c, &d) {
             return
@@ -198,35 +200,28 @@ extension FailoverPolicy {
         d.propose(.startOperation(record), rules)
     }
 
-    /// Started as standby for this, or adopted as it ran.
-    private func isFirstServer(_ server: ServerFacts, _ guardStatus: GuardStatus) -> Bool {
-        server.isInRecovery ? guardStatus.state == .standby : guardStatus.state == .primary && guardStatus.token == nil
-    }
-
     /// AG5: the bootstrapping node's data becomes the cluster's, with token 1.
     private mutating func appointFirst(_ c: PolicyContext, _ d: inout PolicyDecision) {
         guard c.state.lastToken == .never, c.state.operation == nil else { return }
         for node in c.state.dataNodes {
-            guard let report = c.fresh(node.name), let server = report.facts?.server, let guardStatus = report.guardStatus,
-                isFirstServer(server, guardStatus)
-            else { continue }
+            guard let report = c.fresh(node.name), let data = report.foundingData, let guardStatus = report.guardStatus else { continue }
             guard c.state.systemIdentifier != nil else {
-                d.propose(.setSystemIdentifier(server.systemIdentifier, timeline: server.timeline), ["AG5"])
+                d.propose(.setSystemIdentifier(data.systemIdentifier, timeline: data.timeline), ["AG5"])
                 return
             }
-            guard c.state.systemIdentifier == server.systemIdentifier else { continue }
+            guard c.state.systemIdentifier == data.systemIdentifier else { continue }
             var record = OperationRecord(
                 id: "op-\(c.nextIndex)", kind: .bootstrap, phase: .pledge, from: nil, to: node.name,
                 fromToken: .never, ballot: c.state.lastToken.next, isAutomatic: true)
             // P01: a running standby was put there by somebody: it is not promoted before `failover` asks for it, also when
             // it was restarted meanwhile.
-            let waits = guardStatus.isAdopted == true || server.foundInRecovery == true
+            let waits = guardStatus.isAdopted == true || report.facts?.server?.foundInRecovery == true
             guard guardStatus.state == .primary || !waits else { continue }
             if let unfit = report.unfitToLead {
                 memory.explanation = unfit
                 continue
             }
-            record.detail = server.isInRecovery ? "first primary" : "the running server becomes the first primary"
+            record.detail = guardStatus.state != .primary ? "first primary" : "the running server becomes the first primary"
             d.propose(.startOperation(record), ["AG5", "LE8"])
             return
         }

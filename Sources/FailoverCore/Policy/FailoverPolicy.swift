@@ -21,7 +21,7 @@ package struct FailoverPolicy: Sendable {
         lowerLeaseIfNeeded(c, &d)
         if let command = upgrades.nextCommand(context: c, settings: settings) { d.propose(.upgradePostgres(command), ["AG27"]) }
         if let operation = c.state.operation {
-            if !replaceLostSwitchover(operation, c, &d) { drive(operation, c, &d) }
+            if !replaceLostSwitchover(operation, c, &d), !UnloggedStop.abandon(operation: operation, c, &d) { drive(operation, c, &d) }
             if d.command == nil { watchPrimary(during: operation, c, &d) }
         } else if let standby = c.state.standby, standby.endedBy == nil {
             keepFollowing(standby, c, &d)
@@ -149,6 +149,8 @@ package struct PolicyContext: Sendable {
     package var reportMaxAge: Duration
     /// When this leader's daemon started; nil: long ago.
     package var startedAt: ClockStamp?
+    /// Milliseconds since 1970, for display only (D9).
+    package var wallTime: Int64 = 0
     package init(
         state: ClusterState, reports: [NodeName: TimedReport], ledger: LeaseLedger, now: ClockStamp, leader: NodeName,
         nextIndex: UInt64, reportMaxAge: Duration

@@ -1,5 +1,6 @@
 import ClusterModel
 import FailoverCore
+import RaftCore
 
 /// Decides when the daemon may exit.
 ///
@@ -17,6 +18,10 @@ struct ShutdownCoordinator: Sendable {
         /// The machine goes down.
         var endsServer = false
         var serverEndedAt: ClockStamp?
+        /// AG28: the primary's stop is not recorded or complete yet, so this member must still vote.
+        var isNeeded: Bool = false
+        /// AG28: the primary starts again in place, so its lease is not released.
+        var keepsToken: Bool = false
         var isGranted = false
         var isDone = false
     }
@@ -61,16 +66,25 @@ struct ShutdownCoordinator: Sendable {
 
     /// - Returns: The hold to ask the leader for.
     mutating func advance(
-        state: ClusterState, guardStatus: GuardStatus?, isLeader: Bool, knowsEndOfWAL: Bool, now: ClockStamp, effects: inout [NodeEffect]
+        observed: ClusterObservation, guardStatus: GuardStatus?, effects: inout [NodeEffect]
     ) -> HoldRequest? {
         guard var stop = stopping, !stop.isDone else { return nil }
         defer { stopping = stop }
+        let (state, now, isLeader): (ClusterState, ClockStamp, Bool) = (observed.state, observed.now, observed.raft.role == .leader)
+        let knowsEndOfWAL: Bool = observed.reports[observed.identity.name]?.report.stopped != nil
+        let unlogged: UnloggedStop = UnloggedStop(
+            state: state, reports: observed.reports.byNode, maximumAge: observed.settings.reportMaxAge + .seconds(1), now: now)
+        let limit: Duration = state.primary?.memberID == member ? Self.successorLimit : Self.serverLimit
+        let isNeeded: Bool = now.since(stop.since) < limit && unlogged.needs(member: member, after: now.since(stop.since))
         if stop.endsServer {
+            (stop.isNeeded, stop.keepsToken) = (isNeeded, unlogged.applies)
             stopServer(&stop, state: state, guardStatus: guardStatus, knowsEndOfWAL: knowsEndOfWAL, now: now, effects: &effects)
             return nil
         }
         let holds = guardStatus?.state == .primary && guardStatus?.token == state.primary?.token && state.leases.mode == .timed
-        if !holds && now.since(stop.since) >= .milliseconds(isLeader ? 1500 : 0) {
+        if isNeeded, !holds || stop.isGranted {
+            return nil
+        } else if !holds && now.since(stop.since) >= .milliseconds(isLeader ? 1500 : 0) {
             stop.isDone = true
             effects.append(.mayStop("this node holds no lease"))
         } else if stop.isGranted, guardStatus?.holdID == stop.holdID {
@@ -101,6 +115,7 @@ struct ShutdownCoordinator: Sendable {
         effects: inout [NodeEffect]
     ) {
         func leave(_ why: String) {
+            guard !stop.isNeeded else { return }
             stop.isDone = true
             effects.append(.mayStop(why))
         }
@@ -115,6 +130,7 @@ struct ShutdownCoordinator: Sendable {
         guard let primary = state.primary, primary.memberID == member, state.leases.mode == .timed, state.paused == nil,
             now.since(endedAt) < Self.successorLimit
         else { return leave("PostgreSQL has ended") }
+        if stop.keepsToken { return knowsEndOfWAL ? leave("PostgreSQL has ended, and will start again in place") : () }
         guard status.state == .armed, status.token == primary.token else { return }
         // The end of its WAL is read first: it proves what a successor needs.
         guard knowsEndOfWAL || now.since(endedAt) >= .seconds(2) else { return }

@@ -33,6 +33,7 @@ struct DemotionPlanner: RequestPlanner {
         review.ask("one_primary", nil)
         review.ask("no_long_transaction", node.transactionObjection(limitSeconds: 15))
         review.ask("no_base_backup", node.baseBackupObjection)
+        checks.reviewUnloggedData(&review, overridable: false)
         let slot: String? = observed.fresh(primary.node)?.facts?.server?.slots.carried.first?.name
         review.ask(
             "no_logical_slots", slot == nil, or: "logical slot \"\(slot ?? "")\" cannot move to another cluster",

@@ -78,6 +78,11 @@ struct FailoverPlanner: RequestPlanner {
             return .refuse(
                 .refusal("one_primary", message, candidates.isEmpty ? "see `pgbastion status`" : "name one with `--to`"))
         }
+        let check: String = PromotionCheck.notWritable.rawValue
+        if observed.fresh(chosen)?.isStreaming == true, !metadata.overrides.contains(check) {
+            let message: String = "\"\(chosen)\" streams from a server outside this cluster, so a promotion could make a second writer"
+            return .refuse(.refusal(check, message, "stop that server first", overridable: true))
+        }
         var record = OperationRecord(
             id: nextOperationID, kind: .bootstrap, phase: .pledge, from: nil, to: chosen, fromToken: .never,
             ballot: state.lastToken.next, isAutomatic: false)

@@ -98,17 +98,24 @@ struct ScheduleAdvisor {
             return .nothing("no setting has a pending restart")
         }
         switch next {
-        case .restart(let node):
-            // Twice at most: raised as a replica, and lowered after the primary.
-            guard steps.count(where: { $0.node == node }) < 2 else {
-                let pending = servers.first { $0.name == node }?.pending.joined(separator: ", ") ?? ""
-                return .waits("\(node) was restarted, and \(pending) still waits for it")
-            }
-            return .request(.restart(node: node))
+        case .restart(let node): return restart(node: node, servers: servers, after: steps)
         case .switchover:
+            // AG28: a restart in place keeps what a switchover would empty.
+            if let primary = state.primary, UnloggedStop.relations(state: state, primary: observed.fresh(primary.node)) != nil {
+                return restart(node: primary.node, servers: servers, after: steps)
+            }
             let fit = servers.filter { $0.pendingAsPrimary?.isEmpty == true }.compactMap { state.nodes[$0.name] }
             return .request(.switchover(to: observed.preferredSuccessor(among: fit), maxLagBytes: nil, maxTransactionSeconds: nil))
         }
+    }
+
+    private func restart(node: NodeName, servers: [RestartOrder.Server], after steps: [PlanStep]) -> PlannedStep {
+        // Twice at most: raised as a replica, and lowered after the primary.
+        guard steps.count(where: { $0.node == node }) < 2 else {
+            let pending = servers.first { $0.name == node }?.pending.joined(separator: ", ") ?? ""
+            return .waits("\(node) was restarted, and \(pending) still waits for it")
+        }
+        return .request(.restart(node: node))
     }
 
     private var restartOrder: [RestartOrder.Server] {

@@ -22,10 +22,6 @@ struct StandbyPlanner: RequestPlanner {
             "stop receiving from \(view.upstream.address), on every node", "promote the most advanced node, \(best) now",
             "the others follow it",
         ]
-        if view.isStreaming {
-            let warning = "writes that it accepts after the promotion are not replicated here. Fence it first"
-            review.steps.append("note: \(view.upstream.address) still streams; \(warning)")
-        }
         if let refusal = review.refusal { return .refuse(refusal) }
         var record = OperationRecord(
             id: nextOperationID, kind: .standbyPromote, phase: .pledge, from: nil, to: nil, fromToken: .never,

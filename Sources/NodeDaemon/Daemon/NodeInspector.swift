@@ -26,13 +26,18 @@ struct NodeInspector: Sendable {
             postgres?.poke()
             return .done
         case .checkSettings(let values): return .problems(try await server().problems(of: values))
-        case .checkUpstream(let upstream): return .problems(try await problems(following: upstream))
+        case .checkUpstream(let upstream):
+            if await driver.look({ $0.state.isStandby }) { return .problems(try await problems(leaving: upstream)) }
+            return .problems(try await problems(following: upstream))
         case .settings(let names): return .settings(try await server().settings(names))
         case .outcome(let request): return .outcome(await driver.look { $0.outcome(of: request) })
         case .journal(let runID): return .journal(lines: await driver.look { $0.state.journal(ofRun: runID) })
         case .digestAt(let index): return .digest(try await digest(at: index))
         case .planClone(let from, let keepOldSeconds): return .steps(try await planClone(from: from, keepOldSeconds: keepOldSeconds))
-        case .checkUpgrade(let to, let mode): return .problems(try await server().upgradeProblems(to: to, mode: mode))
+        case .checkUpgrade(let to, let mode):
+            let isDisposable: Bool = await driver.look { UnloggedData.isDisposable(parameters: $0.state.postgresParameters?.values) }
+            let found: [String: String] = try await server().upgradeProblems(to: to, mode: mode)
+            return .problems(found.filter { !isDisposable || $0.key != "upgrade.unlogged_tables" })
         case .repairArchive(let isDryRun): return .steps(try await server().repairArchive(isDryRun: isDryRun))
         case .access(let question):
             return .access(try await AccessDesk(driver: driver, directory: access, server: postgres?.server.access).answer(question))
@@ -47,6 +52,15 @@ struct NodeInspector: Sendable {
         guard let source else { throw BastionError(.unavailable, "no member is the primary") }
         let slot: String = await driver.look { $0.identity.name.slotName }
         return try await server().planClone(source: source, slot: slot, keepOldSeconds: keepOldSeconds)
+    }
+
+    /// By `PromotionCheck`. The WAL is read last, so that it includes what the upstream wrote before it answered.
+    private func problems(leaving upstream: StandbyUpstream) async throws(BastionError) -> [String: String] {
+        guard let endpoint = upstream.endpoint else { throw BastionError(.internal, "the upstream has no endpoint") }
+        let inquiry: UpstreamInquiry = UpstreamInquiry(server: try server())
+        let answer: UpstreamAnswer = await inquiry.answer(of: endpoint)
+        let endsWithShutdown: Bool = try await inquiry.endsWithShutdown()
+        return UpstreamActivity.objection(answer: answer, endsWithShutdown: endsWithShutdown).map { [$0.check.rawValue: $0.reason] } ?? [:]
     }
 
     private func problems(following upstream: StandbyUpstream) async throws(BastionError) -> [String: String] {

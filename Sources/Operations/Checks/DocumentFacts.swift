@@ -93,6 +93,7 @@ package struct DocumentFacts {
         assessment.restartObstacle = node.string("assessment.restart_obstacle")
         assessment.takeoverObstacle = node.string("assessment.takeover_obstacle")
         assessment.difference = node.string("assessment.difference")
+        assessment.unloggedRelations = node.string("assessment.unlogged_relations")
         // A live replica that streams is unhealthy only while it is suspended, so a test case has said this.
         if node.isFalse("healthy"), node.isTrue("streaming"), !assessment.suspended {
             assessment.unfitReason = assessment.unfitReason ?? "it is not healthy"

@@ -32,7 +32,10 @@ package enum FailoverOperation: CatalogueOperation {
                 name: "allow_unknown_loss", kind: .flag, help: "promote the named node even if the loss cannot be bounded (destructive)",
                 raisesRiskTo: .destructive),
         ],
-        risk: .disruptive, scope: .leader, checks: ["node.is_replica", "node.healthy", "replica.can_take_over*", "loss_within_limit"],
+        risk: .disruptive, scope: .leader,
+        checks: [
+            "node.is_replica", "node.healthy", "replica.can_take_over*", "loss_within_limit", "no_unlogged_data*", "upstream.not_writable*",
+        ],
         isIdempotent: false,
         errorCodes: [.preconditionFailed, .noLeader, .locked, .notFound, .timeout, .failed, .incomplete],
         examples: ["pgbastion failover node2 --yes", "pgbastion failover --to node2 --yes"])

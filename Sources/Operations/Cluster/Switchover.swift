@@ -38,7 +38,7 @@ package enum SwitchoverOperation: CatalogueOperation {
         risk: .disruptive, scope: .leader,
         checks: [
             "node.is_replica", "node.healthy", "replica.caught_up*", "no_long_transaction*", "no_base_backup*",
-            "replay_running", "replica.has_logical_slots*", "replica.can_take_over*",
+            "replay_running", "replica.has_logical_slots*", "replica.can_take_over*", "no_unlogged_data",
         ],
         isIdempotent: false,
         errorCodes: [.preconditionFailed, .noLeader, .locked, .notFound, .timeout, .failed, .incomplete, .invalidRequest],

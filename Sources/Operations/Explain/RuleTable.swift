@@ -41,6 +41,7 @@ package enum RuleTable {
         no_long_transaction no transaction runs for longer than allowed
         no_base_backup no base backup is running
         no_logical_slots the primary has no logical slot
+        no_unlogged_data no unlogged table or sequence has data, unless cluster.unlogged_tables is disposable
         replay_running replay is not paused on the replica
         replica.has_logical_slots the replica has all of the primary's logical slots
         replica.can_take_over the replica's readiness check allows a promotion

@@ -142,6 +142,8 @@ extension RuleTable {
         AG25 a replica tagged replicatefrom cascades from that replica while it keeps up, otherwise from the primary
         AG26 the primary's logical slots are copied to every replica, so their consumers continue after a change of primary
         AG27 a major upgrade changes the system identifier in one committed step, and data of the other version is never promoted
+        AG28 a primary with unlogged data keeps its fencing token across a clean stop, and starts again in place
+        AG29 diverged data that may hold the only copy of something is kept, or replaced only on an operator's command
         PX1 a proxy routes to the committed, serving primary and closes sessions of older fencing tokens
         PX2 without contact with a Raft leader, no new sessions are routed to the primary unless it is local and holds the lease
         PX3 without a primary, new sessions wait a limited time for the next one and are then refused

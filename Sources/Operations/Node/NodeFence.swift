@@ -10,7 +10,7 @@ package enum NodeFenceOperation: CatalogueOperation {
             unfence`.
             """,
         parameters: [.theNode(example: "node1")],
-        risk: .disruptive, scope: .leader, checks: ["node.has_data"],
+        risk: .disruptive, scope: .leader, checks: ["node.has_data", "no_unlogged_data*"],
         errorCodes: [.preconditionFailed, .notFound, .locked, .noLeader, .timeout],
         examples: ["pgbastion node fence node1 --yes"])
 

@@ -25,7 +25,7 @@ package enum StandbyDemoteOperation: CatalogueOperation {
         risk: .destructive, scope: .leader,
         checks: [
             "upstream.usable", "upstream.caught_up", "upstream.not_diverged*", "one_primary", "no_long_transaction*", "no_base_backup*",
-            "no_logical_slots",
+            "no_logical_slots", "no_unlogged_data",
         ],
         isIdempotent: false,
         errorCodes: [.preconditionFailed, .noLeader, .locked, .unavailable, .timeout, .failed, .incomplete, .invalidRequest],
@@ -60,7 +60,7 @@ package enum StandbyDemoteOperation: CatalogueOperation {
     /// Asked of the primary's node before anything is stopped. Where that node cannot be asked, the Raft leader refuses.
     private static func check(upstream: StandbyUpstream, in context: OperationContext) async throws(BastionError) -> [PlanCheck] {
         let view: ClusterView = await context.gateway.view()
-        guard let primary = view.primary, primary.phase != "assigned" else { return [] }
+        guard view.standby == nil, let primary = view.primary, primary.phase != "assigned" else { return [] }
         let request: NodeRequest = .inspect(.checkUpstream(upstream))
         guard case .inspected(.problems(let problems)) = try await context.ask(primary.name, request, limit: .seconds(30)) else {
             throw NodeReply.mismatch(request)

@@ -4,6 +4,7 @@ import ClusterModel
 package enum StandbyPromoteOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {
         package var maxLag: SizeValue?
+        package var assumeDead: Bool?
         package init(maxLag: SizeValue? = nil) { self.maxLag = maxLag }
     }
 
@@ -11,20 +12,22 @@ package enum StandbyPromoteOperation: CatalogueOperation {
         name: "standby.promote", summary: "promote a standby cluster and make it writable",
         discussion: """
             For a cluster with `standby_cluster`, or after `standby demote`. The most advanced node becomes the primary, on a new \
-            timeline, and the others follow it. Stop the writes on the old cluster first, with `standby demote` or `node fence`: \
-            nothing here can do that, and what it accepts later is not here. Lag counts against the last position the old primary is \
-            known to have had; it need not answer any more.
+            timeline, and the others follow it. Stop the old primary first, with `standby demote` or `node fence`: the \
+            promotion is refused unless the upstream answers that it takes no writes, and its shutdown has arrived here. Lag counts \
+            against the last position the old primary is known to have had.
             """,
         parameters: [
             ParameterDefinition(
                 name: "max_lag", kind: .size, help: "how much of the upstream cluster's WAL may be missing",
-                defaultText: "0", example: "16MiB")
+                defaultText: "0", example: "16MiB"),
+            ParameterDefinition(name: "assume_dead", kind: .flag, help: "promote although the upstream cannot be shown to have stopped"),
         ],
-        risk: .destructive, scope: .leader, checks: ["standby.ready*"], isIdempotent: false,
+        risk: .destructive, scope: .leader, checks: ["standby.ready*", "upstream.not_writable*", "upstream.shut_down"], isIdempotent: false,
         errorCodes: [.preconditionFailed, .noLeader, .locked, .timeout, .failed, .incomplete],
         examples: ["pgbastion standby promote --confirm main", "pgbastion standby promote --dry-run"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> StandbyPromoteOutput {
+        let checks: [PlanCheck] = try await checkUpstream(assumesDead: input.assumeDead == true, in: context)
         let reply = try await context.submit(.promoteStandby(maxLagBytes: input.maxLag?.bytes))
         guard !reply.alreadySo, !context.dryRun, let id = reply.operationID,
             let done = try await OperationFollower.outcome(of: id, in: context)
@@ -33,9 +36,45 @@ package enum StandbyPromoteOperation: CatalogueOperation {
             output.operationID = reply.operationID
             output.alreadySo = reply.alreadySo
             output.plan = reply.plan
+            output.plan?.checks += checks
             return output
         }
         return StandbyPromoteOutput(done)
+    }
+
+    /// PR1 across two clusters, which share no lease. Where no node has data, the Raft leader refuses.
+    private static func checkUpstream(assumesDead: Bool, in context: OperationContext) async throws(BastionError) -> [PlanCheck] {
+        guard let standby = await context.gateway.view().standby, let best = standby.best else { return [] }
+        let node: NodeName = standby.isStreaming ? standby.source ?? best : best
+        let request: NodeRequest = .inspect(.checkUpstream(standby.upstream))
+        var problems: [String: String]
+        do throws(BastionError) {
+            guard case .inspected(.problems(let found)) = try await context.ask(node, request, limit: .seconds(20)) else {
+                throw NodeReply.mismatch(request)
+            }
+            problems = found
+        } catch {
+            problems = [PromotionCheck.shutDown.rawValue: "\"\(node)\" could not ask it: \(error.message)"]
+        }
+        if assumesDead { problems[PromotionCheck.shutDown.rawValue] = nil }
+        var review: ChangeReview = ChangeReview(context.metadata)
+        for check in PromotionCheck.allCases {
+            let objection: BastionError? = problems[check.rawValue].map {
+                .refusal(
+                    check.rawValue, "a promotion could make a second writer beside \(standby.upstream.address): \($0)", hint(check: check),
+                    overridable: check == .notWritable)
+            }
+            review.ask(check.rawValue, objection)
+        }
+        if let refusal = review.refusal { throw refusal }
+        return review.checks
+    }
+
+    private static func hint(check: PromotionCheck) -> String {
+        switch check {
+        case .notWritable: "first run `pgbastion standby demote` there, or pause that cluster and fence its primary"
+        case .shutDown: "make sure that no server of that cluster can take writes, then add --assume-dead"
+        }
     }
 }
 

@@ -40,6 +40,13 @@ actor ConfigurationAdopter: ServerComponent {
         try await learn(names.filter { !AdoptedConfiguration.sizes.contains($0) }, layout, dataDirectory: dataDirectory)
     }
 
+    /// P01: its primary may still run, so it waits for `failover` like a standby that was found running.
+    private func isStandbyOfAnother(_ layout: ConfigurationLayout, dataDirectory: String) -> Bool {
+        guard Files.exists(dataDirectory + "/standby.signal"), !Files.exists(input.restoredMark) else { return false }
+        let files: [String] = [layout.configFile, dataDirectory + "/postgresql.auto.conf"]
+        return files.flatMap { OperatorSettings.entries(of: ["primary_conninfo"], in: $0) }.last?.value.isEmpty == false
+    }
+
     private func learn(_ names: [String], _ layout: ConfigurationLayout, dataDirectory: String) async throws(BastionError) {
         var settings: [String: String] = [:]
         for name in names {
@@ -52,7 +59,7 @@ actor ConfigurationAdopter: ServerComponent {
         var found = AdoptedConfiguration(
             configFile: layout.configFile, hbaFile: layout.hbaFile, identFile: layout.identFile, settings: settings)
         let earlier: AdoptedConfiguration? = try AdoptedConfiguration.read(input.adoptedFile)
-        found.foundInRecovery = earlier?.foundInRecovery
+        found.foundInRecovery = earlier?.foundInRecovery ?? (isStandbyOfAnother(layout, dataDirectory: dataDirectory) ? true : nil)
         found.namesOwnFiles = earlier.map(\.namesOwnFiles) ?? true
         try found.write(input.adoptedFile)
     }

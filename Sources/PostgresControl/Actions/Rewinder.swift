@@ -34,7 +34,7 @@ actor Rewinder: ServerComponent {
     }
 
     /// The procedure of AG19. The error is `unavailable` if the source was the cause, so that another attempt may succeed.
-    func rewind(_ source: PostgresEndpoint, _ reporter: JobReporter) async throws(BastionError) {
+    func rewind(_ source: PostgresEndpoint, keepsWAL: Bool = false, _ reporter: JobReporter) async throws(BastionError) {
         var journal: JobJournal = try JobJournal(kind: .rewind, input: input)
         let localFiles: LocalFiles = LocalFiles(input)
         let watcher: RewindWatcher = RewindWatcher(directory: input.dataDirectory, reporter: reporter)
@@ -48,7 +48,7 @@ actor Rewinder: ServerComponent {
             switch step {
             case .inspect: break
             case .stage:
-                try await stage(findings: findings, reporter: reporter)
+                try await stage(findings: findings, keepsWAL: keepsWAL, reporter: reporter)
                 // Archiving and recovery may have taken long.
                 _ = try await history(of: source)
                 if !journal.followsInterruptedJob { try localFiles.deleteSaved() }
@@ -104,13 +104,13 @@ actor Rewinder: ServerComponent {
         }
     }
 
-    private func stage(findings: Findings, reporter: JobReporter) async throws(BastionError) {
+    private func stage(findings: Findings, keepsWAL: Bool, reporter: JobReporter) async throws(BastionError) {
         try await archiver.archiveReadySegments(reporter)
         let log: String? = LocalFileRule.relativePath(
             of: try await configured("log_directory", findings.layout), dataDirectory: input.dataDirectory)
         try LostFiles(input).save(
             stopped: findings.stopped, fork: findings.fork, segmentBytes: await reader.controlData()?.segmentBytes ?? 16_777_216,
-            logDirectory: log.map { input.dataDirectory + "/" + $0 }, reporter: reporter)
+            logDirectory: log.map { input.dataDirectory + "/" + $0 }, keepsWAL: keepsWAL, reporter: reporter)
         if findings.recoveryStep == .stage { try await recover(reporter) }
     }
 

@@ -36,9 +36,10 @@ actor SettingsApplier: ServerComponent {
         try DurableFiles.flushDirectory(input.dataDirectory)
     }
 
-    /// The only start without `standby.signal`: the crashed primary under the lease it still holds.
+    /// The only start without `standby.signal`: the primary under its lease, after a crash or a clean stop.
     func prepareInPlaceStart(_ settings: ManagedSettings) async throws(BastionError) {
         try requireRecovered()
+        try await adopter.learnStopped(try layout(), dataDirectory: input.dataDirectory)
         try await writeWhileStopped(settings)
         try DurableFiles.remove(input.standbySignal)
     }

@@ -24,7 +24,27 @@ actor StoppedInspector: ServerComponent {
             file?.isLogical == true ? (name, file?.confirmed ?? .zero) : nil
         }
         if !slots.isEmpty { stopped.slots = Dictionary(slots) { first, _ in first } }
+        if file.wasStandby { stopped.applyDelay = try applyDelay() }
+        let recovers: Bool = ["standby.signal", "recovery.signal", "backup_label"].contains { Files.exists(input.dataDirectory + "/" + $0) }
+        if file.state == .shutDown, !recovers { stopped.unloggedFiles = await reader.unlogged.reader.filledFiles() }
         return stopped
+    }
+
+    /// From the files, because a failover may be waiting, and `postgres -C` would start a process.
+    private func applyDelay() throws(BastionError) -> String? {
+        let files: [String] = [try layout().configFile, input.settingsFile, input.dataDirectory + "/postgresql.auto.conf"]
+        let value: String? = files.flatMap { OperatorSettings.entries(of: ["recovery_min_apply_delay"], in: $0) }.last?.value
+        return value?.contains { $0.isNumber && $0 != "0" } == true ? value : nil
+    }
+
+    /// The server may run.
+    func isShutdownCheckpoint(endingAt end: WALPosition) async throws(BastionError) -> Bool {
+        guard let bytes = await reader.controlData()?.segmentBytes else {
+            throw BastionError(.failed, "could not read the control file of \"\(input.dataDirectory)\"")
+        }
+        let lookup: TimelineLookup = try TimelineLookup(directory: input.walDirectory, segmentBytes: bytes)
+        return try await WALEnd(programs: programs, walDirectory: input.walDirectory, segmentBytes: bytes, lookup: lookup)
+            .isShutdownCheckpoint(endingAt: end)
     }
 
     func endOfWAL(_ control: ControlData) async throws(BastionError) -> WALPosition {

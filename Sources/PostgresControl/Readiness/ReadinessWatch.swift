@@ -13,7 +13,9 @@ final class ReadinessWatch: Sendable {
     init(inspector: ReadinessInspector) { self.inspector = inspector }
 
     func complete(facts: inout PostgresFacts) {
-        facts.readiness = result.withLock { $0 }
+        let unlogged: [String]? = facts.readiness?.unloggedRelations
+        facts.readiness = result.withLock { $0 } ?? facts.readiness
+        facts.readiness?.unloggedRelations = unlogged
         let server: ServerFacts? = facts.server
         check.startIfDue(interval: ReadinessWatch.interval) { [self] in
             let next: Readiness = await inspector.inspect(server: server)

@@ -11,6 +11,7 @@ actor FactsReader {
     private let probe: StorageProbe
     private let executor: QueueExecutor
     nonisolated let access: AccessWatch
+    nonisolated let unlogged: UnloggedWatch
     /// By the stamp of `PG_VERSION`, which a major upgrade replaces.
     private var knownData: (stamp: FileStamp, data: DataVersion)?
     private var control: (stamp: FileStamp, data: ControlData)?
@@ -40,6 +41,7 @@ actor FactsReader {
         self.programs = programs
         self.probe = probe
         access = AccessWatch(input: input)
+        unlogged = UnloggedWatch(input: input)
     }
 
     /// Whether the operator's files say something about TLS, which counts before our own file takes it over. Read once for each reload.
@@ -72,6 +74,7 @@ actor FactsReader {
         }
         if facts.dataDirectory == .present { await readServer(into: &facts) } else { probe.disable() }
         await look.complete(&facts)
+        await unlogged.complete(facts: &facts)
         return facts
     }
 

@@ -10,6 +10,8 @@ struct SQLFailure: Error, Sendable {
     var message: String
     /// The connection was refused for a reason that may not apply to another database.
     var dependsOnDatabase: Bool = false
+    /// The machine has answered that nothing listens on the port.
+    var isPortClosed: Bool = false
     /// The SQLSTATE and message with which the server refused the connection.
     var login: (state: String, reason: String)?
 
@@ -33,6 +35,8 @@ extension SQLFailure {
         guard let line = lines.last(where: { $0.contains(pattern) }), let match = line.firstMatch(of: pattern) else {
             let last: Substring? = lines.last { !$0.hasPrefix("LOCATION:") }
             self.init(kind: .notConnected, message: last.map { String($0).trimmedLine } ?? "the connection was lost")
+            // The daemon sets no locale, so the C library's messages are not translated.
+            isPortClosed = text.contains("Connection refused")
             return
         }
         self.init(kind: .notConnected, message: line.replacing("\(match.1): ", with: "").description.trimmedLine)

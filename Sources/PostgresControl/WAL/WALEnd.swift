@@ -27,6 +27,15 @@ struct WALEnd: Sendable {
         return WALAddress.end(ofRecordAt: start, length: length, segmentBytes: segmentBytes)
     }
 
+    func isShutdownCheckpoint(endingAt position: WALPosition) async throws(BastionError) -> Bool {
+        // Such a record has 120 bytes, and may span a page header of up to 40.
+        let start: LSN = LSN(max(position.lsn.rawValue, 160) - 160)
+        guard let lines = try await dump(position.timeline, start, ["-n", "16"])?.lines,
+            let line = lines.last(where: { WALRecordLine($0) != nil }), let record = WALRecordLine(line)
+        else { return false }
+        return line.hasPrefix("rmgr: XLOG") && line.contains("desc: CHECKPOINT_SHUTDOWN") && end(of: record) >= position.lsn
+    }
+
     /// The end of the last whole record at or after `start`; nil when there is none.
     func lastEnd(from start: LSN, timeline: TimelineID) async throws(BastionError) -> LSN? {
         guard let quiet = try await dump(timeline, start, ["-q"]) else { return nil }

@@ -10,7 +10,7 @@ final class AgentBench {
     private(set) var jobs: [PostgresAction] = []
     private(set) var starts: [AgentStep] = []
     private(set) var pledges: [Pledge] = []
-    private var files = stoppedServer(at(2, 900), clean: true, wasStandby: true)
+    var files: StoppedServer = stoppedServer(at(2, 900), clean: true, wasStandby: true)
     private let node: String
 
     /// `a` serves; this node runs as its role says.
@@ -53,9 +53,19 @@ final class AgentBench {
         var found = report("b", .primary, lsn: end, timeline: 3, token: 2)
         found.facts?.control = controlFile(timeline: timeline)
         found.facts?.server?.oldestWAL = oldestWAL.map { LSN($0) }
+        let other: NodeReport = report(node == "c" ? "a" : "c", .replica, lsn: end, timeline: 3)
         context.leaderReport = ClusterReport(
-            term: 1, sequence: 1, items: [.init(report: found, ageMilliseconds: 0)], orders: [:], peers: [], votersReachable: 3,
-            splitBrain: false)
+            term: 1, sequence: 1, items: [found, other].map { .init(report: $0, ageMilliseconds: 0) }, orders: [:], peers: [],
+            votersReachable: 3, splitBrain: false)
+    }
+
+    /// What the failover to `b` has recorded of its loss.
+    func certify(provenZero: Bool) {
+        context.state.certificates = [
+            LossCertificate(
+                operationID: "op", oldToken: FencingToken(1), newToken: FencingToken(2), mode: .quorum, rules: [], answers: [], silent: [],
+                lastKnownPrimaryLSN: nil, chosen: at(2, 800), provenZero: provenZero, bytesMax: provenZero ? 0 : nil)
+        ]
     }
 
     /// `b` is assigned token 2 and not yet promoted.

@@ -14,6 +14,21 @@ package final class SimOperators {
     func begin() {
         if sim.plan.nodes == 1 { isComplete = true }
         sim.after(milliseconds(500)) { [self] in addMissing() }
+        releaseDivergedData(waiting: [])
+    }
+
+    /// AG29: `node reinit` for a node that has asked for it at two looks in a row.
+    private func releaseDivergedData(waiting: [NodeName]) {
+        sim.after(seconds(4)) { [self] in
+            let asking: [NodeName] = sim.machines.filter { machine in
+                guard machine.postgres.processID == nil, machine.postgres.replacement == nil else { return false }
+                let view: ClusterView? = machine.daemon.look { $0.view(now: machine.stamp, wallTime: sim.wallTime) }
+                guard let job = view?.nodes.first(where: { $0.name == machine.name })?.job else { return false }
+                return [job.obstacle, job.waitsFor].contains { $0?.contains("AG29") == true }
+            }.map(\.name)
+            for name in asking where waiting.contains(name) { ask(.reinitialize(node: name, from: nil, method: .rewind)) }
+            releaseDivergedData(waiting: asking)
+        }
     }
 
     /// `peer add` for every node that is not a member, again until it is.

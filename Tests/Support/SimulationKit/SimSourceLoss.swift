@@ -60,6 +60,8 @@ enum SimSourceLoss {
             primary.postgres.files.state = .inArchiveRecovery
             sim.mark("crashed standby diverged")
         }
+        // AG29: the only other copy is rewound only on an operator's command.
+        if sim.random.chance(0.7) { sim.operators?.ask(.reinitialize(node: primary.name, from: nil, method: .rewind)) }
         primary.boot()
         return hasFailedOver
     }
