@@ -5,6 +5,8 @@ import Testing
 /// Whole clusters with random features under random faults. `make simulate` runs more seeds, or replays one with its story.
 @Suite struct SwarmTests {
     private static let seeds: UInt64 = 500
+    /// They reach situations that are too rare for the first seeds.
+    private static let rareSeeds: [UInt64] = [578, 718]
 
     /// The seeds must reach each of these, or the checks of that feature prove nothing.
     private static let situations: Set<String> = [
@@ -22,7 +24,7 @@ import Testing
     @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {
         var reached: Set<String> = []
         await withTaskGroup(of: Set<String>.self) { group in
-            for seed in 1...Self.seeds {
+            for seed in Array(1...Self.seeds) + Self.rareSeeds {
                 group.addTask {
                     let outcome = SimRun.swarm(seed)
                     #expect(outcome.failure == nil, "replay with `make simulate SEED=\(seed)`")
