@@ -20,7 +20,8 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     case carrySlots(from: PostgresEndpoint, coveredBy: String)
     /// AG26, on a stopped replica: copy these logical slots from `primary`; the next start finds them.
     case copySlots(from: PostgresEndpoint, [String])
-    /// Before a promotion: remove copies of logical slots that are not ready, and end what still works on the others.
+    /// Before a promotion: remove copies of logical slots that are not ready, and end what still works on the others. After one: remove
+    /// a slot whose consumer has read beyond the fork.
     /// A copy that reaches its slot's final position stays: the former primary retained all that is needed from there on.
     case dropCopies([String], finalPositions: [String: LSN] = [:])
     /// After a switchover: what the consumers had confirmed to the old primary when it ended. Primary only.

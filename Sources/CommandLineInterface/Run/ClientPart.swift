@@ -9,8 +9,8 @@ package struct ClientPart: Sendable {
     /// The operation's output without a daemon; nil when only a daemon can answer. The error is why none did;
     /// nil: none was asked yet.
     package var answer: @Sendable (JSONValue, String, BastionError?) async throws(BastionError) -> JSONValue?
-    /// Acts on the answer to a change that has succeeded, and may add to it.
-    package var finish: @Sendable (inout OperationEnvelope) -> Void = { _ in }
+    /// Acts on the answer of an operation that has succeeded, and may add to it.
+    package var finish: @Sendable (inout OperationEnvelope, any OperationInvoker) async -> Void = { _, _ in }
     /// The status the process ends with, from that of the result.
     package var exitStatus: @Sendable (JSONValue, Int32) -> Int32
 

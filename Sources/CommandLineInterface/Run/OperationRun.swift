@@ -126,7 +126,7 @@ struct OperationRun: Sendable {
         let agreement = try await confirm(through: invoker)
         if let refusal = agreement.refusal { return printer.show(refusal, as: operation.result) }
         var answer = try await send(agreement.call, through: invoker)
-        if answer.error == nil, !call.dryRun { clientPart?.finish(&answer) }
+        if answer.error == nil, !call.dryRun { await clientPart?.finish(&answer, invoker) }
         return printer.show(answer, as: operation.result)
     }
 

@@ -149,7 +149,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
         reviewSlots(server: server, review: &review)
     }
 
-    /// The new primary creates the members' slots and the permanent ones again, but those cannot continue where they were.
+    /// The new primary creates the members' slots and the permanent physical ones again, but those cannot continue where they were.
     private func reviewSlots(server: ServerFacts, review: inout ChangeReview) {
         let members: Set<String> = Set(state.dataNodes.map(\.name.slotName))
         let others: [SlotFacts] = server.slots.filter { $0.isTemporary != true && !members.contains($0.name) }

@@ -46,7 +46,7 @@ extension RuleTable {
         D43 A diverged former primary is not started until it is rewound
         D44 A rewind starts only if all preconditions of AG19 hold; a failing one is reported
         D45 A rewind target that was not shut down cleanly first runs crash recovery, without archiving
-        D46 Unarchived WAL is archived before a rewind
+        D46 Unarchived WAL is retained, and archived by the next primary or before a rewind; a gap is reported
         D47 After a rewind, local configuration files are byte-identical and slots copied from the source are removed
         D48 Data keeps its identity until a clone or rewind passes its point of no return; a later interruption leads to a re-clone
         D49 Replaced data is moved aside, not wiped automatically

@@ -27,16 +27,31 @@ extension ClientPart {
         })
 
     /// The new binary is run here, by the person who names it; the daemon is told what it said.
-    static let upgradeCheck = ClientPart(
-        operation: "upgrade-check",
-        prepare: { input, path throws(BastionError) in try await ReleaseFile.upgradeCheckInput(from: input, configuration: path) })
+    /// A daemon of the old version cannot know which defaults change, so the client adds them.
+    static let upgradeCheck: ClientPart = {
+        var part: ClientPart = ClientPart(
+            operation: "upgrade-check",
+            prepare: { input, path throws(BastionError) in try await ReleaseFile.upgradeCheckInput(from: input, configuration: path) })
+        part.finish = { answer, invoker in
+            do throws(BastionError) {
+                var report = try JSONText.decode(UpgradeReport.self, from: try answer.get())
+                guard ChangedDefaults.concern(report: report) else { return }
+                let call = OperationCall(operation: "state.export", input: .object([]), requestID: .random("cli-"), timeout: .seconds(10))
+                report.checks += ChangedDefaults(state: try await invoker.invoke(call).get()).results
+                answer.data = try JSONText.value(of: report)
+            } catch {
+                answer.warnings.append("could not tell which defaults change for this cluster: \(error)")
+            }
+        }
+        return part
+    }()
 
     static let accessRules = ClientPart(
         operation: "hba.set", prepare: { input, _ throws(BastionError) in try AccessRuleInput.readingFiles(of: input) })
 
     static let rotation: ClientPart = {
         var part: ClientPart = ClientPart(operation: SecretsRotateOperation.definition.name)
-        part.finish = { answer in
+        part.finish = { answer, _ in
             do throws(BastionError) {
                 var output = try JSONText.decode(SecretsRotateOperation.Output.self, from: try answer.get())
                 let changed = try ContextRotation(contexts: ContextFile.path(ProcessInfo.processInfo.environment), rotation: output).apply()
