@@ -62,8 +62,8 @@ steps:
       type: "${params.site}"
       message: >-
         Every machine of ${params.site} must be off, and stay off until it is reset; otherwise there will be two primaries. Commits that
-        reached no survivor are lost. With `synchronous.site: remote` none of them was acknowledged, unless the mode was quorum and
-        ${params.site} went on after it had lost contact. The survivors cannot know whether it did.
+        reached no survivor are lost. None of them was acknowledged, unless ${params.site} went on alone after it had lost contact,
+        or commits were configured not to wait for another site. The survivors cannot know whether it did.
   - id: stop-here
     when: { path: local.daemon_running, equals: true }
     manual:

@@ -305,6 +305,10 @@ package struct SynchronousView: Sendable, Codable, Hashable {
     package var namedStandbys: [NodeName]?
     /// SE2: the rules that still count beside the present one; nil if there are none.
     package var unsettledRules: [ClusterFacts.Rule]?
+    /// true if `synchronous.mode` is `auto`; nil otherwise.
+    package var isAutomatic: Bool?
+    /// Commits are blocked, or do not wait although `mode` says so; with the remedy.
+    package var problem: String?
     package init() {}
 }
 

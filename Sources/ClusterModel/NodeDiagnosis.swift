@@ -229,6 +229,8 @@ package struct PostgresDiagnosis: Sendable, Codable, Hashable {
     package var dataIsEmpty = false
     /// What the first start would change in a server that exists; nil if there is nothing to adopt.
     package var adoptionChanges: [String]?
+    /// Why the first start would refuse that server.
+    package var adoptionRefusal: BastionError?
     package var postmasterPID: Int32?
     /// The running server's program is still the file of its name; nil where that could not be seen.
     package var serverIsInstalled: Bool?

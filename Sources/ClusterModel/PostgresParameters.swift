@@ -53,10 +53,12 @@ package enum PostgresParameterRules {
     package static func isCommand(name: String) -> Bool { name.hasSuffix("command") }
 
     /// The check `pgconfig.allowed`: why these changes are refused; nil: they are not.
-    package static func refusal(set: Set<String>, unset: Set<String>, overrides: Set<String>) -> BastionError? {
+    package static func refusal(set values: [String: String], unset: Set<String>, overrides: Set<String>) -> BastionError? {
         let id = "pgconfig.allowed"
+        let set: Set<String> = Set(values.keys)
         let refused = (set.sorted() + unset.sorted()).compactMap { name -> FailedCheck? in
-            guard let refusal = refusal(of: name) else { return nil }
+            let bypassesWait: Bool = name == SynchronousCommit.name && SynchronousCommit.bypassesWait(value: values[name])
+            guard let refusal = bypassesWait ? values[name].map(SynchronousCommit.danger) : refusal(of: name) else { return nil }
             guard isManageable(name: name) else { return FailedCheck(id: id, path: name, actual: refusal) }
             guard set.contains(name), !overrides.contains(id) else { return nil }
             return FailedCheck(id: id, path: name, actual: refusal, overridable: true)

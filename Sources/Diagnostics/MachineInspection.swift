@@ -52,6 +52,7 @@ package struct MachineInspection {
         result.vip = vip(configuration)
         if let settings = configuration.postgresql { result.postgres = await postgres(settings, programs: configuration.programDirectory) }
         if !isDaemon { result.postgres?.adoptionChanges = configuration.adoptionChanges }
+        if !isDaemon, configuration.raft.bootstrap { result.postgres?.adoptionRefusal = configuration.adoptionRefusal }
         return result
     }
 

@@ -30,6 +30,7 @@ struct FactCollector {
         facts.hasRestartHold = state.hold != nil
         facts.isPaused = state.paused != nil
         facts.synchronousMode = state.synchronous.mode.rawValue
+        facts.isSynchronousModeAutomatic = state.synchronous.configured == nil
         facts.synchronousCount = state.synchronous.wanted
         facts.rules = state.synchronous.rules.map(\.facts)
         facts.sitePolicy = state.sitePlacement.policy

@@ -41,7 +41,7 @@ package struct PatroniImport: Sendable {
         let configuration: NodeConfiguration
         // Writing the file reports what is wrong with it.
         do { configuration = try translation.draft.text.parsed(as: file) } catch { return [] }
-        return (configuration.adoptionChanges ?? []).filter { !$0.hasPrefix("synchronous_standby_names ") }
+        return configuration.adoptionChanges ?? []
     }
 
     private func report(_ translation: PatroniTranslation, from source: PatroniSource) -> [String] {

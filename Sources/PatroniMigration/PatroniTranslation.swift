@@ -97,11 +97,11 @@ struct PatroniTranslation: Sendable {
         return (peers.isEmpty ? [] : [.list("cluster.peers", peers)]) + [.plain(isPrimary ? "raft.bootstrap" : "raft.join", "true")]
     }
 
-    /// Always written: without it, pgbastion would turn synchronous replication on by itself.
+    /// Only what the operator has told Patroni makes it weaker than `auto`.
     private var synchronousMode: [Setting] {
-        guard source.isSynchronous else { return [.text("synchronous.mode", "off")] }
+        guard source.isSynchronous else { return [.text("synchronous.mode", source.dynamic["synchronous_mode"] == nil ? "auto" : "off")] }
         return [
-            .plain("synchronous.mode", source.dynamic["synchronous_mode_strict"]?.isOn == true ? "strict" : "quorum"),
+            .plain("synchronous.mode", source.dynamic["synchronous_mode_strict"].map { $0.isOn ? "strict" : "quorum" } ?? "auto"),
             .plain("synchronous.named_standbys", "\(!source.usesQuorumCommit)"),
         ]
     }

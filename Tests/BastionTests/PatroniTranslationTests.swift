@@ -62,7 +62,7 @@ final class PatroniFolder {
         return try await task.run()
     }
 
-    @Test func `names, addresses and ports are kept, and synchronous replication stays off`() throws {
+    @Test func `names, addresses and ports are kept, and synchronous replication gets the default`() throws {
         let (translation, configuration) = try translate()
         #expect(unsupported(translation) == [] && translation.missing == [])
         #expect(configuration.cluster.name == "shop" && configuration.node.name.rawValue == "Pg_1.dc")
@@ -70,7 +70,9 @@ final class PatroniFolder {
         #expect(configuration.postgresql?.listenAddresses == ["10.0.1.1", "127.0.0.1"])
         #expect(configuration.postgresql?.replicationUser == "repl")
         #expect(configuration.api.port == 8009 && configuration.api.patroniCompatibility == true)
-        #expect(configuration.synchronous.mode == .off)
+        #expect(configuration.synchronous.mode == .auto)
+        #expect(try translate(dynamic: "synchronous_mode: false").1.synchronous.mode == .off)
+        #expect(try translate(dynamic: "{synchronous_mode: true, synchronous_mode_strict: false}").1.synchronous.mode == .quorum)
         #expect(configuration.postgresql?.initialParameters == ["max_slot_wal_keep_size": "-1"])
     }
 
@@ -176,7 +178,8 @@ final class PatroniFolder {
         try folder.write(#"{"synchronous_mode": true}"#, to: "data/patroni.dynamic.json")
         let result = try await run(["from": .string(file), "write": .bool(true)])
         let written = try #require(Files.text(of: folder.path + "/pgbastion.yaml"))
-        #expect(result.exitStatus == 0 && result.data["dynamic_source"] == "patroni.dynamic.json" && written.contains("mode: quorum"))
+        #expect(
+            result.exitStatus == 0 && result.data["dynamic_source"] == "patroni.dynamic.json" && written.contains("named_standbys: true"))
         #expect(!(result.text + result.data.description + written).contains("-secret"))
         #expect(Set(result.data.members?.map(\.name) ?? []) == Set(MigrationOperations.outputs))
     }

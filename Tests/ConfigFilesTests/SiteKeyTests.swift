@@ -9,14 +9,22 @@ import Testing
         "node: {name: node1, address: 10.0.1.1\(site.map { ", site: \($0)" } ?? "")}\n\(rest)"
     }
 
+    @Test func `SE14: without the key, commits wait for another site whenever there is one`() throws {
+        let sites = try loaded(file()).configuration.sites
+        let remote = sites.applied(to: SitePolicy(), spansSites: true, isStrict: false)
+        #expect(remote.synchronous == .remote)
+        #expect(sites.applied(to: remote, spansSites: false, isStrict: false).synchronous == .any)
+        #expect(sites.applied(to: remote, spansSites: false, isStrict: true).synchronous == .remote)
+    }
+
     @Test func `a key that the file lacks keeps the cluster's value, and an empty list clears it`() throws {
         var present = SitePolicy()
         (present.synchronous, present.ranking, present.manual, present.cascade) = (.remote, ["east"], ["west"], true)
-        #expect(try loaded(file()).configuration.sites.applied(to: present) == present)
+        #expect(try loaded(file()).configuration.sites.applied(to: present, spansSites: true, isStrict: false) == present)
         let cleared = file("synchronous: {site: any}\nsites: {ranking: [], manual: [], cascade: false}")
-        #expect(try loaded(cleared).configuration.sites.applied(to: present) == SitePolicy())
+        #expect(try loaded(cleared).configuration.sites.applied(to: present, spansSites: true, isStrict: false) == SitePolicy())
         let all = file("synchronous: {site: remote}\nsites: {ranking: [east], manual: west, cascade: true}")
-        #expect(try loaded(all).configuration.sites.applied(to: SitePolicy()) == present)
+        #expect(try loaded(all).configuration.sites.applied(to: SitePolicy(), spansSites: true, isStrict: false) == present)
     }
 
     @Test func `what cannot work is refused or pointed out`() throws {

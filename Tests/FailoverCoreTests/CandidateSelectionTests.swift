@@ -8,7 +8,7 @@ import Testing
         let found = CandidateSelection(question(["b": 900, "c": 800]))
         #expect(found.candidates.map(\.node.name) == [name("b")])
         #expect(found.candidates.first?.isLossless == true)
-        #expect(found.candidates.first?.lossBytes == 0)
+        #expect(found.candidates.first?.missingBytes == nil, "PR4: the primary may have commits that waited for nobody")
         #expect(found.rejected[name("c")] == "D19: not proven lossless")
         #expect(found.rejected[name("a")] == "SE3: has not pledged")
     }
@@ -73,7 +73,7 @@ import Testing
         #expect(found.candidates.map(\.node.name) == [name("b"), name("c"), name("a")])
         let best = try #require(found.candidates.first)
         #expect(found.notChosen(besides: best).first?.reason == "DE4: its disk or server failed recently")
-        q.state.synchronous.mode = .off
+        (q.state.synchronous.configured, q.state.synchronous.mode) = (.off, .off)
         q.state.synchronous.rules = [rule(1, "a", [], 0)]
         q.lastPrimaryLSN = LSN(950)
         q.lastPrimaryReportIsRecent = true
@@ -129,12 +129,12 @@ import Testing
 
     @Test func `mode off promotes within max_lag_threshold when the primary's report was recent (SE6)`() {
         var q = question(["b": 900, "c": 800])
-        q.state.synchronous.mode = .off
+        (q.state.synchronous.configured, q.state.synchronous.mode) = (.off, .off)
         q.state.synchronous.rules = [rule(1, "a", [], 0)]
         q.lastPrimaryLSN = LSN(900 + (1 << 20))
         q.lastPrimaryReportIsRecent = true
         #expect(CandidateSelection(q).candidates.map(\.node.name) == [name("b")])
-        #expect(CandidateSelection(q).candidates.first?.lossBytes == 1 << 20)
+        #expect(CandidateSelection(q).candidates.first?.missingBytes == nil, "PR4: a report is not the end of its WAL")
         q.lastPrimaryReportIsRecent = false
         #expect(CandidateSelection(q).candidates.isEmpty)
         q.lastPrimaryReportIsRecent = true
@@ -151,10 +151,14 @@ import Testing
         q.state.operation = operation("op", .failover, from: "a", fromToken: 1, ballot: 2, automatic: false)
         q.state.operation?.allowDataLossBytes = 50
         q.lastPrimaryLSN = LSN(950)
+        #expect(CandidateSelection(q).candidates.isEmpty, "the primary's last report is no bound")
+        q.pledges = question(["a": 950, "b": 900]).pledges
+        q.pledges[name("a")]?.isStopped = true
+        q.excluded = [name("a")]
         let found = CandidateSelection(q)
         #expect(found.candidates.first?.isWithinAllowedLoss == true)
         #expect(found.candidates.first?.isLossless == false)
-        #expect(found.candidates.first?.lossBytes == 50)
+        #expect(found.candidates.first?.missingBytes == 50)
         q.state.operation?.allowDataLossBytes = 49
         #expect(CandidateSelection(q).candidates.isEmpty)
     }

@@ -205,7 +205,7 @@ import Testing
         #expect(assigned.node == name("b") && assigned.basis == .expired && assigned.token == FencingToken(2))
         #expect(assigned.timeline == TimelineID(3) && assigned.parent == TimelineID(2))
         #expect(assigned.rule == rule(2, "b", ["c"], 1), "SE8: pledged nodes not ahead; never the dead primary (D22)")
-        #expect(assigned.certificate?.provenZero == true && assigned.certificate?.bytesMax == 0)
+        #expect(assigned.certificate?.provenZero == true && assigned.certificate?.bytesMax == nil)
         #expect(assigned.certificate?.silent == [name("a")])
         bench.reports[name("b")]?.promoted = PromotionReport(
             token: FencingToken(2), timeline: TimelineID(3), forkLSN: LSN(960))

@@ -89,6 +89,7 @@ import Testing
     }
 
     @Test func `SE7: replicas are not dropped for the time in which the primary fed nobody`() {
+        bench.cluster.must(.setSyncPolicy(mode: .quorum, wanted: 1))
         bench.reports[name("a")]?.facts?.server?.replicas = []
         setStorage(.stalled, on: "a")
         for _ in 0..<10 {

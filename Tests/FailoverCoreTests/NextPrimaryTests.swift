@@ -83,6 +83,7 @@ import Testing
 
     @Test func `a new leader knows as well why the old primary was left, and takes a small loss that is allowed instead (DE4)`() throws {
         let bench = PolicyBench(StateBench.serving())
+        bench.cluster.must(.setSyncPolicy(mode: .off, wanted: 1))
         bench.reports[name("a")]?.facts?.storage = .stalled
         _ = bench.decide()
         bench.wait(8000)

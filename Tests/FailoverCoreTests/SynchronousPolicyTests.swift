@@ -16,9 +16,9 @@ import Testing
         return (mode, rule)
     }
 
-    @Test func `SE1: two ready replicas that stream turn the mode quorum on`() {
+    @Test func `SE1: ready replicas that stream turn the mode quorum on`() {
         let state = Fixture.serving()
-        #expect(change(state, replicas: [2]) == nil)
+        #expect(change(state, replicas: []) == nil)
         let result = change(state, replicas: [2, 3])
         #expect(result?.mode == .quorum)
         #expect(result?.rule.required == 1)
@@ -51,8 +51,8 @@ import Testing
     }
 
     @Test func `SE7: with nobody left the mode quorum degrades by a committed rule`() {
-        let state = Fixture.serving(mode: .quorum, members: [2, 3], required: 1)
-        #expect(change(state, replicas: [], lost: [2: 0, 3: 0])?.rule.required == 0)
+        let state = Fixture.serving(2, mode: .quorum, members: [2], required: 1)
+        #expect(change(state, replicas: [], lost: [2: 0])?.rule.required == 0)
     }
 
     @Test func `D20: strict never degrades`() {

@@ -4,8 +4,9 @@ import Testing
 
 /// Which replicas a commit waits for (SE1, SE7, SE8).
 @Suite struct SynchronousRuleTests {
-    @Test func `quorum begins once two replicas stream (SE1)`() {
-        #expect(change(StateBench.serving().state, streaming: ["b"]) == nil)
+    @Test func `quorum begins with the first replica that streams (SE1)`() {
+        #expect(change(StateBench.serving().state, streaming: []) == nil)
+        #expect(change(StateBench.serving().state, streaming: ["b"]) == begins(.quorum, rule(1, "a", ["b"], 1)))
         let begun = change(StateBench.serving().state, streaming: ["b", "c"])
         #expect(begun == begins(.quorum, rule(1, "a", ["b", "c"], 1)))
     }
@@ -22,6 +23,7 @@ import Testing
     @Test func `a change whose members fail before it is settled gives way to one that can end (SE7, D17)`() {
         // As after a failover: `b` serves, only `c` has to follow, and what `a` acknowledged counts until it does.
         var state = StateBench.synchronous().state
+        state.synchronous.configured = .quorum
         state.synchronous.rules = [rule(0, "b", ["a", "c"], 1), rule(1, "a", ["b"], 1)]
         #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 2999) == nil)
         #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == begins(.quorum, rule(1, "a", [], 0), 3))
@@ -30,9 +32,12 @@ import Testing
         // However often they fail: the list of rules has an end.
         state.synchronous.rules += [rule(1, "a", ["c"], 1), rule(1, "a", ["b"], 1)]
         #expect(change(state, streaming: ["c"], lost: ["b": 0], now: 3000) == begins(.quorum, rule(1, "a", [], 0), 3))
+        state.synchronous.configured = nil
+        #expect(change(state, streaming: ["c"], lost: ["b": 0], now: 3000) == begins(.quorum, rule(1, "a", ["b", "c"], 1), 3))
         state.synchronous.configured = .strict
         state.synchronous.mode = .strict
-        #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == nil, "D20: strict never degrades")
+        let last = change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000)
+        #expect(last == begins(.strict, rule(1, "a", ["b", "c"], 1), 3), "D20: strict never degrades")
     }
 
     @Test func `a lost member stays for degrade_after, then the rule goes on without it (SE7)`() {
@@ -42,13 +47,75 @@ import Testing
             change(state, streaming: ["c"], lost: ["b": 0], now: 3000) == begins(.quorum, rule(1, "a", ["c"], 1), 3))
     }
 
-    @Test func `with nobody left quorum degrades and strict keeps waiting (SE7, D20)`() {
+    @Test func `with nobody left quorum degrades, and auto and strict keep waiting (SE7, D20)`() {
         var state = StateBench.synchronous().state
+        #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == nil)
+        state.synchronous.configured = .quorum
         #expect(
             change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == begins(.quorum, rule(1, "a", [], 0), 3))
         state.synchronous.configured = .strict
         state.synchronous.mode = .strict
         #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == nil)
+    }
+
+    @Test func `D20: in mode auto the primary goes on alone only if the cluster has one node that commits may wait for`() {
+        let edits: [(inout ClusterState) -> Void] = [
+            { $0.nodes[name("c")] = nil }, { $0.nodes[name("c")]?.tags.nosync = true }, { $0.nodes[name("c")]?.standing = .refused },
+        ]
+        for edit in edits {
+            var state = StateBench.synchronous().state
+            edit(&state)
+            #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == begins(.quorum, rule(1, "a", [], 0), 3))
+        }
+    }
+
+    @Test func `D20: in mode auto a higher count degrades to one replica, and no further`() {
+        var state = StateBench.synchronous().state
+        (state.synchronous.wanted, state.synchronous.rules) = (2, [rule(1, "a", ["b", "c"], 2)])
+        #expect(change(state, streaming: ["c"], lost: ["b": 0], now: 3000) == begins(.quorum, rule(1, "a", ["c"], 1), 3))
+        #expect(change(state, streaming: [], lost: ["b": 0, "c": 0], now: 3000) == nil)
+    }
+
+    @Test func `D20: a new primary without followers waits for whichever replica comes first`() {
+        var state = StateBench.synchronous().state
+        func first() -> AckRule {
+            SynchronousPolicy.initialRule(token: FencingToken(2), primary: rule(2, "b", [], 0).primary, followers: [], state: state)
+        }
+        #expect(first() == rule(2, "b", ["a", "c"], 1))
+        state.nodes[name("c")] = nil
+        #expect(first() == rule(2, "b", [], 0))
+    }
+
+    @Test(arguments: [("west", true), ("north", false)])
+    func `SE14: in mode auto commits stay in the primary's site only if there is one other`(third: String, degrades: Bool) {
+        var state = StateBench.synchronous().state
+        state.nodes[name("d")] = record("d")
+        for (node, site) in ["a": "east", "b": "east", "c": "west", "d": third] { state.nodes[name(node)]?.site = site }
+        state.sitePolicy = state.sitePlacement.wantedPolicy(file: SiteSettings())
+        #expect(change(state, streaming: ["b", "c"]) == begins(.quorum, rule(1, "a", ["c"], 1), 3))
+        state.synchronous.rules = [rule(1, "a", ["c"], 1)]
+        let local = begins(.quorum, rule(1, "a", ["b"], 1), 3)
+        #expect(change(state, streaming: ["b"], lost: ["c": 0], now: 3000) == (degrades ? local : nil))
+    }
+
+    @Test(arguments: [("dr", 1), ("2nd, dr", 1), ("2 (a, b)", 2), (" any 3(a, b, c)", 3), ("FIRST 2 (\"a\", *)", 2)])
+    func `AG17: an adopted server's standbys make the mode strict, with their count`(names: String, count: Int) {
+        var settings = PolicySettings()
+        settings.inheritedStandbys = InheritedStandbys(adoptedNames: names)
+        #expect(settings.inheritedStandbys?.standbyNames(cluster: clusterID) == names)
+        let state = StateBench.serving().state
+        let policy = SynchronousPolicy.policyChange(state: state, reports: [:], settings: settings, now: stamp(0))
+        #expect(policy == .setSyncPolicy(mode: .strict, wanted: count))
+        #expect(InheritedStandbys(adoptedNames: " ") == nil)
+    }
+
+    @Test func `SE1: a file without a mode keeps the cluster's, and auto takes it back`() {
+        var (state, settings) = (StateBench.synchronous().state, PolicySettings())
+        state.synchronous.configured = .quorum
+        #expect(SynchronousPolicy.policyChange(state: state, reports: [:], settings: settings, now: stamp(0)) == nil)
+        settings.isSynchronousModeAutomatic = true
+        let policy = SynchronousPolicy.policyChange(state: state, reports: [:], settings: settings, now: stamp(0))
+        #expect(policy == .setSyncPolicy(mode: nil, wanted: 1))
     }
 
     @Test func `a member whose data were replaced or that lost its standing leaves at once (SE1)`() {

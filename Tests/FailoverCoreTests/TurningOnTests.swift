@@ -15,18 +15,9 @@ import Testing
         #expect(!bench.state.synchronous.degraded)
     }
 
-    @Test func `a primary lost in that window is replaced within max_lag_threshold, as a second earlier (SE6)`() {
-        let q = question(turningOn().state, lastEnd: 950)
-        let found = CandidateSelection(q)
-        #expect(found.candidates.first?.node.name == name("b"))
-        #expect(found.candidates.first?.isLossless == false)
-        #expect(found.candidates.first?.lossBytes == 50)
-        var far = q
-        far.settings.maxLagBytes = 49
-        #expect(CandidateSelection(far).candidates.isEmpty)
-        far = q
-        far.lastPrimaryReportIsRecent = false
-        #expect(CandidateSelection(far).candidates.isEmpty)
+    @Test func `a primary lost in that window is not replaced, since it has acknowledged commits alone (D19)`() {
+        #expect(CandidateSelection(question(turningOn().state, lastEnd: 900)).candidates.isEmpty)
+        #expect(CandidateSelection(question(StateBench.serving().state, lastEnd: 900)).candidates.isEmpty)
     }
 
     @Test func `once settled only a proof promotes (D19)`() {
@@ -101,7 +92,9 @@ import Testing
     }
 
     @Test func `the second attempt, and the next leader, still know where the lost primary was (SE6, SE10)`() {
-        let bench = PolicyBench(turningOn())
+        let cluster = StateBench.serving()
+        cluster.must(.setSyncPolicy(mode: .off, wanted: 1))
+        let bench = PolicyBench(cluster)
         bench.silent = [name("a")]
         bench.wait(3090)
         #expect(bench.step().started?.lsn == LSN(900))

@@ -238,7 +238,8 @@ class Lab:
                 return f"{node.name} reports a running operation or a pause"
             if status["raft"]["voters"] != len(nodes):
                 return f"{node.name} counts {status['raft']['voters']} voters"
-            if self.is_synchronous and len(nodes) > 2 and (status["synchronous"]["degraded"] or status["synchronous"]["mode"] == "off"):
+            has_replica = any(member["role"] == "replica" for member in status["nodes"])
+            if self.is_synchronous and has_replica and (status["synchronous"]["degraded"] or status["synchronous"]["mode"] == "off"):
                 return f"{node.name} reports that commits do not wait for a replica"
             if status["synchronous"].get("changing"):
                 return f"{node.name} reports a change of the synchronous set that is not settled"

@@ -7,7 +7,7 @@ import Testing
         let assigned: String = "node2 is appointed with token 42, timeline 6, basis expired, nothing is lost"
         #expect(
             DecisionWording.shown(assigned, kind: "primary.assigned")
-                == "node2 is being promoted with fencing token 42, timeline 6, basis expired, no data loss")
+                == "node2 is being promoted with fencing token 42, timeline 6, basis expired, no synchronous commit lost")
         #expect(DecisionWording.shown("expiry waits for 3000 ms", kind: "lease.settled") == "lease timeout is now 3000 ms")
     }
 

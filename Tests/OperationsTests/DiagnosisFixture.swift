@@ -135,6 +135,9 @@ extension BrokenFact {
         },
         .facts("postgres.data_dir") { $0.postgres?.dataVersion = 15 },
         .facts("postgres.adoption") { $0.postgres?.adoptionChanges = ["ssl changes from off to on"] },
+        .facts("postgres.adoption_allowed") {
+            $0.postgres?.adoptionRefusal = BastionError(.invalidConfiguration, "cannot adopt the server")
+        },
         .facts("postgres.running") {
             $0.postgres?.postmasterPID = nil
             $0.postgres?.connection = .unreachable("no such file")

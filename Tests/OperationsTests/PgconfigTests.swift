@@ -50,6 +50,10 @@ import Testing
         let forbidden = try await run("pgconfig.set", #"{"settings":["archive_command=/bin/true"]}"#, on: gateway)
         #expect(forbidden.exitStatus == 3)
         #expect(forbidden.error?.checks.first?.id == "pgconfig.allowed")
+        for value in ["off", "Local", "remote_write", "0", "on", "remote_apply"] {
+            let refusal = PostgresParameterRules.refusal(set: ["synchronous_commit": value], unset: [], overrides: [])
+            #expect((refusal?.checks.first?.overridable == true) == !["on", "remote_apply"].contains(value))
+        }
         #expect(await gateway.questions.isEmpty)
         let wrong = try await run("pgconfig.set", #"{"settings":["work_mem=banana"]}"#, on: gateway)
         #expect(wrong.exitStatus == 65)

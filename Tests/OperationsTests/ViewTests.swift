@@ -73,7 +73,7 @@ import Testing
         #expect(answer.contains("node3  now   no         SE5: drained; DE4: its disk stalls"))
         #expect(answer.contains("DE4   the primary's disk is stalled"))
         #expect(try await run("explain", #"{"node":"node9"}"#, on: example()).exitStatus == 10)
-        #expect(try await text("explain", #"{"rule":"d19"}"#, on: example()).hasPrefix("D19  In quorum and strict"))
+        #expect(try await text("explain", #"{"rule":"d19"}"#, on: example()).hasPrefix("D19  Unless the synchronous mode"))
         #expect(try await run("explain", #"{"rule":"X1"}"#, on: example()).exitStatus == 10)
         #expect(try await run("explain", #"{"at":"soon"}"#, on: example()).exitStatus == 64)
     }

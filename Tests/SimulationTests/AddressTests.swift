@@ -64,7 +64,7 @@ import Testing
         let sim = cluster(UInt64(seed), .leader)
         let old = try #require(sim.leader)
         sim.operators?.ask(.transferLeadership(to: nil))
-        #expect(try move(sim, from: old, limit: seconds(10)) <= 1000)
+        #expect(try move(sim, from: old, limit: seconds(10)) <= 1000, "\(sim.story.last(60).joined(separator: "\n"))")
     }
 
     @Test(arguments: 1...6)

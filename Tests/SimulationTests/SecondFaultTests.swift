@@ -104,8 +104,9 @@ import Testing
     }
 
     @Test(arguments: 1...12)
-    func `commits go on when the only replica hangs right after a failover (SE7, D17)`(seed: Int) throws {
-        let sim = cluster(seed)
+    func `commits go on only in mode quorum when the only replica hangs right after a failover (SE7, D17, D20)`(seed: Int) throws {
+        let isQuorum = seed % 3 != 0
+        let sim = cluster(seed) { $0.settings.policy.synchronousMode = isQuorum ? .quorum : nil }
         let old = try #require(sim.primary)
         old.crash()
         #expect(timeToReplace(old, in: sim) != nil)
@@ -116,8 +117,8 @@ import Testing
         other.postgres.freeze()
         let begin = sim.now
         let goesOn = sim.run(atMost: seconds(20)) { new.client.lastAcknowledgedAt > begin + seconds(1) }
-        #expect(goesOn, "\(sim.complaint ?? "")\n\(sim.story.last(40).joined(separator: "\n"))")
-        #expect(sim.checks.newestState.synchronous.degraded)
+        #expect(goesOn == isQuorum, "\(sim.complaint ?? "")\n\(sim.story.last(40).joined(separator: "\n"))")
+        #expect(sim.checks.newestState.synchronous.degraded == isQuorum)
         other.postgres.thaw()
         old.boot()
         expectWhole(sim)

@@ -1,12 +1,13 @@
 import ClusterModel
 import FailoverCore
+import NodeCore
 import SimulationKit
 import Testing
 
-/// A primary that dies before its synchronous set is settled is replaced all the same (SE2, SE8, SE9).
+/// A primary that dies before its synchronous set is settled is replaced, unless it has acknowledged commits alone (SE2, SE8, SE9).
 @Suite struct UnsettledSetTests {
     @Test(arguments: 1...12)
-    func `a primary lost while waiting is turned on is replaced (SE6)`(seed: Int) throws {
+    func `a primary lost while waiting is turned on is replaced only with a proof (D19)`(seed: Int) throws {
         let sim = Simulation(SimPlan(seed: UInt64(seed), nodes: seed % 3 == 0 ? 5 : 3), isTold: true)
         let begun = sim.run(atMost: seconds(60)) {
             sim.leaderState?.synchronous.modeUntilSettled == .off && sim.operators?.isComplete == true
@@ -14,16 +15,22 @@ import Testing
         // With five nodes the first set may be settled before the last node is a member.
         guard begun else { return #expect(sim.complaint == nil, "\(sim.complaint ?? "")") }
         sim.run(for: milliseconds(Double(seed) * 60))
-        try expectReplaced(sim)
+        let dead = try #require(sim.primary)
+        dead.crash()
+        // Longer than a failover takes, and too short for the operator to accept a loss.
+        sim.run(for: seconds(8))
+        dead.boot()
+        #expect(sim.run(atMost: seconds(60)) { sim.complaint == nil }, "\(sim.complaint ?? "")")
+        #expect(sim.checks.newestState.certificates.map(\.provenZero) == [true])
+        #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
     }
 
     @Test(arguments: 1...12)
-    func `the lost primary is replaced also when the first promotion is given up and the leader changes (SE6, SE10)`(seed: Int) throws {
-        let sim = Simulation(SimPlan(seed: UInt64(seed)), isTold: true)
-        let begun = sim.run(atMost: seconds(60)) {
-            sim.leaderState?.synchronous.modeUntilSettled == .off && sim.operators?.isComplete == true
-        }
-        #expect(begun, "\(sim.complaint ?? "")")
+    func `in mode off it is replaced also when the first promotion is given up and the leader changes (SE6, SE10)`(seed: Int) throws {
+        var plan = SimPlan(seed: UInt64(seed))
+        plan.settings.policy.synchronousMode = .off
+        let sim = Simulation(plan, isTold: true)
+        #expect(sim.bringUp(), "\(sim.complaint ?? "")")
         let dead = try #require(sim.primary)
         dead.crash()
         let isAppointed = sim.run(atMost: seconds(20)) { sim.checks.newestState.primary.map { $0.node != dead.name } ?? false }

@@ -85,6 +85,8 @@ package struct ClusterFacts: Sendable {
     package var isPaused: Bool = false
     /// `off`, `quorum` or `strict`.
     package var synchronousMode: String = "off"
+    /// `synchronous.mode` is `auto`.
+    package var isSynchronousModeAutomatic: Bool = false
     /// `synchronous.node_count`.
     package var synchronousCount: Int = 1
     /// The last one is in force; the others are not settled yet (SE2).

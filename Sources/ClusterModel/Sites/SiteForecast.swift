@@ -53,19 +53,18 @@ package struct SiteForecast: Sendable {
         guard losesPrimary else { return .notNeeded }
         guard !dataSurvivors.isEmpty else { return .impossible }
         guard quorumAdvice == nil, !facts.isPaused, !candidates.isEmpty else { return .manual }
-        // D19: without synchronous replication the lag decides. While the set changes, later rules can cover earlier ones.
+        // D19: in mode `off` the lag decides. While the set changes, later rules can cover earlier ones.
+        if facts.synchronousMode == "off", facts.isSynchronousModeAutomatic { return .manual }
         guard facts.synchronousMode != "off", facts.rules.count == 1, let rule = facts.rules.last else { return .conditional }
         return isCovered(rule, by: candidates) ? .automatic : isCoveredBySurvivors(rule) ? .conditional : .manual
     }
 
     /// D20, SE14: under any of the nodes that may be the primary afterwards.
     private var blocksCommits: Bool {
-        guard facts.synchronousMode == "strict" else { return false }
         let successors = candidates.isEmpty ? promotable : candidates
         return (losesPrimary ? successors : dataSurvivors.filter { $0.name == facts.primary?.name }).contains { primary in
             let confirming = dataSurvivors.filter { $0.mayConfirm(under: primary.name) }
-            let lacksRemote = facts.sitePolicy.synchronous == .remote && !confirming.contains { $0.site != primary.site }
-            return confirming.count < facts.synchronousCount || lacksRemote
+            return !facts.synchronousMinimum(under: primary.name).isMet(replicaSites: confirming.map(\.site), primarySite: primary.site)
         }
     }
 
@@ -114,6 +113,6 @@ package struct SiteForecast: Sendable {
     }
 
     private var blockingAdvice: String? {
-        blocksCommits ? "mode strict would block commits: add a replica in another site, or set synchronous.mode: quorum" : nil
+        blocksCommits ? "commits would block: add a replica in another site, or set synchronous.mode: quorum" : nil
     }
 }

@@ -18,7 +18,7 @@ package struct SiteLoss: Sendable, Codable, Hashable {
     package var failover: Failover
     /// An acknowledged commit may be on no node that is left.
     package var commitsAtRisk: Bool
-    /// Mode `strict` may lack the replicas that it waits for.
+    /// Commits may lack the replicas that they wait for (D20).
     package var blocksCommits: Bool
     /// What to change; empty if the cluster would go on by itself and lose nothing.
     package var advice: [String]

@@ -52,9 +52,13 @@ package struct SiteSettings: Sendable, Hashable {
 
     package init() {}
 
-    package func applied(to present: SitePolicy) -> SitePolicy {
+    /// - Parameters:
+    ///   - spansSites: The data nodes are in several sites. Then only a file that says `any` lets commits stay in one.
+    ///   - isStrict: Commits are to block when the last other site is gone.
+    package func applied(to present: SitePolicy, spansSites: Bool, isStrict: Bool) -> SitePolicy {
         var result = present
-        result.synchronous = synchronous ?? present.synchronous
+        let isRemote: Bool = spansSites || (isStrict && present.synchronous == .remote)
+        result.synchronous = synchronous ?? (present.synchronous == .local ? .local : isRemote ? .remote : .any)
         result.ranking = ranking ?? present.ranking
         result.manual = manual ?? present.manual
         result.cascade = cascade ?? present.cascade

@@ -65,14 +65,14 @@ extension NodeConfiguration {
     }
 
     package struct Synchronous: Sendable, Hashable {
-        /// nil when the file gives none: `quorum` with at least two replicas, else `off`.
+        /// nil: the cluster keeps the mode it has.
         package var mode: Mode?
         /// nil: the cluster keeps the count it has.
         package var nodeCount: Int?
         package var namesStandbys: Bool = false
         package var degradeAfter = Duration.seconds(3)
 
-        package enum Mode: String, Sendable, Hashable, CaseIterable { case off, quorum, strict }
+        package enum Mode: String, Sendable, Hashable, CaseIterable { case auto, off, quorum, strict }
     }
 
     package struct StandbyCluster: Sendable, Hashable {
@@ -187,11 +187,11 @@ extension ConfigurationKey {
             "the device resets the machine this long after the last ping; whole seconds, at most three quarters of the lease"),
         Self(
             "synchronous.mode", \.synchronous.mode, .optional(.choice),
-            "without a replica, quorum falls back to asynchronous commits, and strict blocks commits", .cluster,
-            standard: "quorum with at least two replicas, else off", example: "quorum"),
+            "while no replica streams, strict blocks commits and quorum goes on alone; auto blocks with three or more data nodes",
+            [.reload, .cluster], standard: "the cluster's current value; auto in a new one", example: "auto"),
         Self(
             "synchronous.node_count", \.synchronous.nodeCount, .optional(.integer(1...15)),
-            "how many replicas confirm each commit; with fewer, quorum waits for those that are left and strict blocks",
+            "how many replicas confirm each commit; with fewer, strict blocks and the other modes wait for those that are left",
             [.reload, .cluster], standard: "the cluster's current value; 1 in a new one", example: "1"),
         Self(
             "synchronous.named_standbys", \.synchronous.namesStandbys, .flag,

@@ -8,7 +8,8 @@ extension ConfigurationKey {
         Self(
             "synchronous.site", \.sites.synchronous, .optional(.choice),
             "remote: commits wait for a replica outside the primary's site; local: for one inside, and can be lost with that site",
-            [.reload, .cluster], standard: "the cluster's current value; any in a new one", example: "any"),
+            [.reload, .cluster], standard: "remote if the data nodes are in several sites, unless the cluster has local",
+            example: "remote"),
         Self(
             "sites.ranking", \.sites.ranking, .optional(.sites), "where a new primary goes if it cannot stay in the site, best first",
             [.reload, .cluster], standard: "the cluster's current value; empty in a new one", example: "[east, west]"),

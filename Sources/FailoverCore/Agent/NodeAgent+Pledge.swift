@@ -71,7 +71,7 @@ extension NodeAgent {
     /// The settings file's content for a given upstream (AG7, AG22).
     func settings(upstream: PostgresEndpoint?, _ c: AgentContext) -> ManagedSettings {
         guard let cluster = c.state.cluster else {
-            return ManagedSettings(upstream: nil, slot: nil, applicationName: "pgb_\(c.me)", synchronousStandbyNames: "")
+            return ManagedSettings(upstream: nil, slot: nil, applicationName: "pgb_\(c.me)", synchronousStandbyNames: c.adoptedNames)
         }
         let synchronous = c.state.synchronous
         let names: String

@@ -8,8 +8,8 @@ package struct CandidateSelection: Sendable, Hashable {
         package var isLossless: Bool
         /// May be promoted although there is no proof (mode `off` within the limit, or an operator's allowance).
         package var isWithinAllowedLoss: Bool
-        /// Bytes that may be lost at most; nil: unknown.
-        package var lossBytes: UInt64?
+        /// PR4: how much of the old primary's WAL it lacks; nil: unknown.
+        package var missingBytes: UInt64?
         /// Its disk or server failed a moment ago: taken only when nobody else may be.
         package var isSuspect = false
         /// AG26: it has every logical slot of the last primary. false also when there is none.
@@ -115,29 +115,28 @@ package struct CandidateSelection: Sendable, Hashable {
             return no("SE5: timeline \(pledge.position.timeline), the last primary served on \(served)")
         }
         let reached = proof.point(of: pledge) ?? pledge.position
-        let loss =
-            proof.bound.map { $0.timeline == reached.timeline ? $0.lsn - reached.lsn : nil }
-            ?? (isForced ? nil : q.lastPrimaryLSN.map { $0 - reached.lsn })
+        // The primary's last report is no bound, since it writes until its lease ends. Only mode `off` goes by it.
+        let reported: LSN? = isForced || !q.state.synchronous.toleratesLoss ? nil : q.lastPrimaryLSN
+        let loss = proof.bound.map { $0.timeline == reached.timeline ? $0.lsn - reached.lsn : nil } ?? reported.map { $0 - reached.lsn }
         let allowed = isAllowed(q, loss: loss ?? nil)
         guard lossless || allowed else { return no("D19: not proven lossless") }
         return .success(
             Candidate(
                 node: node, pledge: pledge, isLossless: lossless, isWithinAllowedLoss: allowed,
-                lossBytes: lossless ? 0 : loss ?? nil,
+                missingBytes: proof.missingBytes(of: pledge),
                 // Whose postmaster stands still cannot be promoted.
                 isSuspect: pledge.isStopped && q.suspects.contains(node.name) || report.facts?.refusesSessions == true,
                 hasSlots: report.slotCopies(under: q.state.primary?.token)?.allSatisfy { $0.state == .ready } ?? false,
                 promotionObstacle: report.facts?.readiness?.promotionObstacle, siteRank: q.state.sitePlacement.rank(of: node)))
     }
 
-    /// SE6: mode `off` within `failover.max_lag_threshold`, or what an operator allowed. Another mode counts from the moment
-    /// its first set is settled.
+    /// SE6: mode `off` within `failover.max_lag_threshold`, or what an operator allowed.
     private static func isAllowed(_ q: Question, loss: UInt64?) -> Bool {
         if let allowance = q.state.operation?.allowDataLossBytes {
             // An unlimited allowance covers an unknown loss as well.
             return loss.map { $0 <= allowance } ?? (allowance == .max)
         }
-        guard q.state.synchronous.promisedMode == .off, q.lastPrimaryReportIsRecent, let loss else { return false }
+        guard q.state.synchronous.toleratesLoss, q.lastPrimaryReportIsRecent, let loss else { return false }
         return q.settings.maxLagBytes == 0 || loss <= q.settings.maxLagBytes
     }
 

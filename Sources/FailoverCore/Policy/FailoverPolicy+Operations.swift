@@ -42,7 +42,8 @@ extension FailoverPolicy {
         let assignment = Assignment(
             token: operation.ballot, node: name, memberID: node.memberID, guardIncarnation: guardStatus.incarnation,
             timeline: keeps ? timeline : max(last.next, c.nextTimeline), parent: parent, basis: basis,
-            rule: AckRule(token: operation.ballot, primary: primary, members: [], required: 0), mode: .off,
+            rule: AckRule(token: operation.ballot, primary: primary, members: [], required: 0),
+            mode: c.state.barrier == nil ? .off : SynchronousFloor(state: c.state, primary: name).firstMode,
             dropsOlderRules: true, certificate: nil, operationID: operation.id)
         d.propose(.assignPrimary(assignment), ["LE8", "AG5"])
     }
@@ -158,7 +159,6 @@ extension FailoverPolicy {
         let rule = SynchronousPolicy.initialRule(
             token: operation.ballot, primary: .init(node: node.name, dataID: candidate.pledge.dataID),
             followers: mode == .off ? [] : followers(of: candidate, c), state: c.state)
-        let proof = LosslessProof(state: c.state, pledges: memory.pledges)
         let certificate = LossCertificate(
             operationID: operation.id, oldToken: operation.fromToken, newToken: operation.ballot, mode: c.state.synchronous.promisedMode,
             rules: c.state.synchronous.rules,
@@ -166,11 +166,11 @@ extension FailoverPolicy {
             silent: c.state.dataNodes.map(\.name).filter { memory.pledges[$0] == nil },
             lastKnownPrimaryLSN: FormerPrimaryPosition.highestReported(state: c.state, reports: c.reports, pledges: memory.pledges),
             chosen: candidate.pledge.position, provenZero: candidate.isLossless,
-            bytesMax: candidate.isLossless ? 0 : candidate.lossBytes)
+            bytesMax: candidate.missingBytes)
         let assignment = Assignment(
             token: operation.ballot, node: node.name, memberID: node.memberID, guardIncarnation: incarnation,
             timeline: c.nextTimeline, parent: candidate.pledge.position.timeline, basis: basis, rule: rule,
-            mode: mode, dropsOlderRules: !proof.isLossless(candidate.pledge), certificate: certificate,
+            mode: mode, dropsOlderRules: !candidate.isLossless, certificate: certificate,
             operationID: operation.id)
         d.propose(.assignPrimary(assignment), ["LE8", "SE4", "SE6", "SE8"])
     }

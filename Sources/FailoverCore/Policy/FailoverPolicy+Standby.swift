@@ -74,13 +74,13 @@ extension FailoverPolicy {
         _ d: inout PolicyDecision, _ c: PolicyContext
     ) {
         guard let incarnation = report.guardStatus?.incarnation, let basis = basis(for: node, c) else { return }
-        let primary = AckRule.Member(node: node.name, dataID: report.facts?.dataID)
+        let rule = AckRule(token: operation.ballot, primary: .init(node: node.name, dataID: report.facts?.dataID), members: [], required: 0)
+        let floor = SynchronousFloor(state: c.state, primary: node.name)
         d.propose(
             .assignPrimary(
                 Assignment(
                     token: operation.ballot, node: node.name, memberID: node.memberID, guardIncarnation: incarnation,
-                    timeline: c.nextTimeline, parent: position.timeline, basis: basis,
-                    rule: AckRule(token: operation.ballot, primary: primary, members: [], required: 0), mode: .off,
+                    timeline: c.nextTimeline, parent: position.timeline, basis: basis, rule: rule, mode: floor.firstMode,
                     dropsOlderRules: true, certificate: nil, operationID: operation.id)), ["LE8", "D26", "D27"])
     }
 

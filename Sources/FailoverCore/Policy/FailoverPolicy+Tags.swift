@@ -18,7 +18,7 @@ extension FailoverPolicy {
             return d.propose(.setSite(node: node.name, memberID: node.memberID, site: report.site), ["SE14"])
         }
         let present: SitePolicy = c.state.sitePlacement.policy
-        let wanted: SitePolicy = settings.sites.applied(to: present)
+        let wanted: SitePolicy = c.state.sitePlacement.wantedPolicy(file: settings.sites)
         if wanted != present { d.propose(.setSitePolicy(wanted), ["SE14", "SE15"]) }
     }
 

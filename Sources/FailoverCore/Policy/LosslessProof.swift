@@ -12,6 +12,8 @@ package struct LosslessProof: Sendable, Hashable {
     /// Per rule: the position that must be reached; nil: not covered.
     private var covers: [WALPosition?]
     private var lineage: Lineage?
+    /// Where the WAL of the last primary ends; nil unless it has answered as fenced.
+    private var primaryEnd: WALPosition?
 
     /// - Parameters:
     ///   - rules: All rules in force or not yet settled; a proof must cover every one (SE2).
@@ -41,6 +43,16 @@ package struct LosslessProof: Sendable, Hashable {
                     + "\(silent) of \(rule.members.count) synchronous standbys do not report (k = \(rule.required))")
         }
         bound = missing.isEmpty ? covers.compactMap { $0 }.max() : nil
+        primaryEnd = coveredByPrimary(rules.suffix(1), pledges)
+    }
+
+    /// PR4: how much of the last primary's WAL the node lacks; nil: unknown.
+    ///
+    /// The bound does not tell, because any session may commit without waiting for a replica.
+    package func missingBytes(of answer: Pledge) -> UInt64? {
+        if reverted[answer.node] == nil, rules.last?.primary == AckRule.Member(node: answer.node, dataID: answer.dataID) { return 0 }
+        guard let primaryEnd, let point = point(of: answer) else { return nil }
+        return point >= primaryEnd ? 0 : point.timeline == primaryEnd.timeline ? primaryEnd.lsn - point.lsn : nil
     }
 
     /// Whether the node that gave this answer has everything that was acknowledged.

@@ -17,8 +17,10 @@ package struct PolicySettings: Sendable, Hashable {
     package var primaryStartTimeout: Duration = .seconds(30)
     package var promoteTimeout: Duration = .seconds(10)
     package var degradeAfter: Duration = .seconds(3)
-    /// `synchronous.mode` of this node's file, a proposal for the cluster; nil: `quorum` once two replicas are ready.
+    /// `synchronous.mode` of this node's file, a proposal for the cluster; nil: the cluster keeps the one it has.
     package var synchronousMode: SynchronousMode?
+    /// The file says `auto`, which takes back a mode that the cluster was given.
+    package var isSynchronousModeAutomatic: Bool = false
     /// `synchronous.node_count` of this node's file, a proposal for the cluster; nil: the cluster keeps the one it has.
     package var synchronousNodeCount: Int?
     /// `synchronous.named_standbys`: the synchronous set has no more members than a commit waits for.
@@ -45,7 +47,7 @@ package struct PolicySettings: Sendable, Hashable {
     package var asksBeforePromotion = false
     /// `postgresql.permanent_slots`.
     package var permanentSlots: [PermanentSlot] = []
-    /// Set while this node is being taken over from another HA manager that replicated synchronously.
+    /// Set if this node's server replicated synchronously when it was adopted, or taken over from another HA manager.
     package var inheritedStandbys: InheritedStandbys?
     /// `postgresql.parameters`: the managed settings of a cluster that this node creates.
     package var initialParameters: [String: String] = [:]

@@ -12,6 +12,12 @@ package struct SitePlacement: Sendable {
 
     func site(of node: NodeName?) -> String? { node.flatMap { state.nodes[$0]?.site } }
 
+    /// The policy that follows from the Raft leader's file.
+    package func wantedPolicy(file: SiteSettings) -> SitePolicy {
+        let sites: Set<String> = Set(state.dataNodes.compactMap(\.site))
+        return file.applied(to: policy, spansSites: sites.count > 1, isStrict: state.synchronous.configured == .strict)
+    }
+
     // MARK: The next primary (SE15)
 
     /// Of the last primary that served. A promotion that was abandoned has moved no application.

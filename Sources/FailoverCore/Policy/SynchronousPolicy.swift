@@ -25,13 +25,18 @@ package enum SynchronousPolicy {
         }
         var members = preferred(possible, ready: ready, isExact: settings.namesStandbys, under: primary.node, state)
         members = state.sitePlacement.withoutSpareRemoteMembers(members, under: primary.node)
+        let floor: SynchronousFloor = SynchronousFloor(state: state, primary: primary.node)
+        var count: Int = state.synchronous.wanted
         if !state.synchronous.isSettled {
             // D17: one change at a time, unless the members that this one waits for failed meanwhile: it would never end.
             guard current.required > possible.filter(current.members.contains).count else { return nil }
-            // Limit: with nobody to wait for a change ends by itself.
-            if state.synchronous.rules.count >= ClusterState.Caps.ackRules / 2 { members = [] }
+            // Limit: a change ends by itself with nobody to wait for, or with everybody as soon as enough of them stream.
+            if state.synchronous.rules.count >= ClusterState.Caps.ackRules / 2 {
+                count = floor.minimum.replicas
+                members = count == 0 ? [] : floor.widestSet
+            }
         }
-        let required = mode == .off ? 0 : min(state.synchronous.wanted, members.count)
+        let required = mode == .off ? 0 : min(count, members.count)
         let rule = AckRule(
             token: primary.token, primary: current.primary, members: mode == .off ? [] : members, required: required)
         guard rule != current || mode != state.synchronous.mode else { return nil }
@@ -39,9 +44,8 @@ package enum SynchronousPolicy {
         if let inherited = settings.inheritedStandbys, inherited.applies(to: state.synchronous), required < inherited.required {
             return nil
         }
-        // D20: strict waits for as many as were asked for; fewer would be refused.
-        if mode == .strict && required < state.synchronous.wanted { return nil }
-        if mode == .strict && state.sitePlacement.lacksRemoteConfirmation(rule) { return nil }
+        // D20: the set keeps its lost members, so commits block.
+        if floor.isBroken(by: rule, after: current) { return nil }
         return .beginSyncChange(
             token: primary.token, generation: state.synchronous.generation + 1, mode: mode, rule: rule)
     }
@@ -51,8 +55,13 @@ package enum SynchronousPolicy {
         state: ClusterState, reports: [NodeName: TimedReport], settings: PolicySettings, now: ClockStamp
     ) -> ClusterCommand? {
         let present: SynchronousRecord = state.synchronous
-        let mode: SynchronousMode? = settings.synchronousMode ?? present.configured
+        var mode: SynchronousMode? = settings.isSynchronousModeAutomatic ? nil : settings.synchronousMode ?? present.configured
         var wanted: Int = present.wanted
+        // AG17: the adopted server has never stopped waiting for its standbys.
+        if let adopted = settings.inheritedStandbys, adopted.adoptedNames != nil, adopted.applies(to: present) {
+            if mode == nil, !settings.isSynchronousModeAutomatic { mode = .strict }
+            if settings.synchronousNodeCount == nil { wanted = adopted.required }
+        }
         if let count = settings.synchronousNodeCount, let cluster = state.cluster {
             wanted = count
             if mode == .strict {
@@ -79,24 +88,19 @@ package enum SynchronousPolicy {
         let wanted: Int = state.synchronous.wanted
         let members: [AckRule.Member] = preferred(followers, ready: followers, isExact: false, under: primary.node, state)
         let rule: AckRule = AckRule(token: token, primary: primary, members: members, required: min(wanted, members.count))
-        guard state.synchronous.mode == .strict, members.count < wanted || state.sitePlacement.lacksRemoteConfirmation(rule) else {
-            return rule
-        }
-        // D20: a rule without members blocks commits until there are enough.
-        return AckRule(token: token, primary: primary, members: [], required: 0)
+        let floor: SynchronousFloor = SynchronousFloor(state: state, primary: primary.node)
+        guard state.synchronous.mode != .off, !floor.admits(rule) else { return rule }
+        // D20: commits block until enough replicas stream. In `strict`, a rule without members does that.
+        let awaited: [AckRule.Member] = state.synchronous.mode == .strict ? [] : floor.widestSet
+        return AckRule(token: token, primary: primary, members: awaited, required: min(floor.minimum.replicas, awaited.count))
     }
 
-    /// `quorum` once two replicas are ready, or one with `synchronous.site` or after a restore, unless the operator said otherwise.
-    /// Once on, it stays on while there is a replica, and degrades.
+    /// `quorum` from the first replica that streams, unless the operator said otherwise. It stays on while there is a second data node.
     private static func wantedMode(state: ClusterState, streaming: Set<NodeName>) -> SynchronousMode {
         if let configured = state.synchronous.configured { return configured }
-        if state.synchronous.mode != .off {
-            guard state.dataNodes.count < 2 else { return state.synchronous.mode }
-            // A node that rejoins is removed first (RA10). That is no decision to run with fewer nodes.
-            return state.isReplacingNode ? state.synchronous.mode : .off
-        }
-        let isAskedFor: Bool = state.synchronous.isInterrupted == true || state.sitePlacement.policy.synchronous != .any
-        return streaming.count >= (isAskedFor ? 1 : 2) ? .quorum : .off
+        guard state.synchronous.mode != .off else { return streaming.isEmpty ? .off : .quorum }
+        // A node that rejoins is removed first (RA10). That is no decision to run with fewer nodes.
+        return state.dataNodes.count > 1 || state.isReplacingNode ? .quorum : .off
     }
 
     private static func wantedMembers(

@@ -28,7 +28,7 @@ package struct AckRule: Sendable, Codable, Hashable {
 
 /// The synchronous policy and the joint rule (SE2): every acknowledged commit obeys at least one of `rules`.
 package struct SynchronousRecord: Sendable, Codable, Hashable {
-    /// What the operator wants; nil: `quorum` as soon as two replicas are ready, else `off`.
+    /// What the operator wants; nil: `auto`, which is `quorum` with a `SynchronousMinimum`.
     package var configured: SynchronousMode?
     package var mode = SynchronousMode.off
     package var wanted = 1
@@ -38,12 +38,15 @@ package struct SynchronousRecord: Sendable, Codable, Hashable {
     /// `off` while waiting was turned on and no set that a commit waits for is settled yet: what `mode` promises does not hold
     /// yet (D17). nil: `mode` is in force.
     package var modeUntilSettled: SynchronousMode?
-    /// true: a restore or a recovery has turned the mode off, and the first replica turns it on again. nil otherwise.
+    /// true: a restore or a recovery has turned the mode off. No decision reads it, but it is part of the state's digest.
     package var isInterrupted: Bool?
     package init() {}
 
     /// The mode whose promise holds now. A failover obeys this one (SE6, D19).
     package var promisedMode: SynchronousMode { modeUntilSettled ?? mode }
+
+    /// D19: only an operator's `off` lets a failover promote a node without a proof.
+    package var toleratesLoss: Bool { configured == .off && promisedMode == .off }
 
     package var current: AckRule? { rules.last }
     package var isSettled: Bool { rules.count <= 1 }

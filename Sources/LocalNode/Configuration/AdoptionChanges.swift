@@ -8,7 +8,7 @@ extension NodeConfiguration {
         adoptionPreview(parameters: foundingParameters.merging(postgresql?.localParameters ?? [:]) { _, local in local })?.changes
     }
 
-    var adoptionRefusal: BastionError? { adoptionPreview(parameters: [:])?.refusal }
+    package var adoptionRefusal: BastionError? { adoptionPreview(parameters: [:])?.refusal ?? AdoptedDurability.refusal(for: self) }
 
     /// The managed settings of a cluster that this node creates.
     var foundingParameters: [String: String] {
@@ -16,7 +16,7 @@ extension NodeConfiguration {
         return kept.merging(postgresql?.initialParameters ?? [:]) { _, configured in configured }
     }
 
-    private func adoptionPreview(parameters: [String: String]) -> AdoptionPreview? {
+    func adoptionPreview(parameters: [String: String]) -> AdoptionPreview? {
         guard let postgres = postgresql, let directory = postgres.dataDirectory else { return nil }
         return AdoptionPreview(input: postgresInput(postgres, dataDirectory: directory), parameters: parameters)
     }

@@ -146,6 +146,7 @@ extension NodeConfiguration {
         p.promoteTimeout = failover.promoteTimeout
         p.degradeAfter = synchronous.degradeAfter
         p.synchronousMode = synchronous.mode.flatMap { SynchronousMode(rawValue: $0.rawValue) }
+        p.isSynchronousModeAutomatic = synchronous.mode == .auto
         p.synchronousNodeCount = synchronous.nodeCount
         p.namesStandbys = synchronous.namesStandbys
         p.leaseMilliseconds = failover.primaryLease?.inMilliseconds
@@ -158,7 +159,7 @@ extension NodeConfiguration {
         p.requiresWatchdog = watchdog.mode == .required
         p.asksBeforePromotion = !hooks.beforePromotion.isEmpty
         p.permanentSlots = postgresql?.permanentSlots ?? []
-        p.inheritedStandbys = MigrationRecord.load(for: self)?.standbys
+        p.inheritedStandbys = MigrationRecord.load(for: self)?.standbys ?? AdoptedDurability.standbys(for: self)
         p.initialParameters = foundingParameters
         p.localParameters = postgresql?.localParameters ?? [:]
         p.tags = node.tags

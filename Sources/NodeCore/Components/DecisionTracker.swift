@@ -100,7 +100,8 @@ extension PolicyDecision {
         guard case .assignPrimary(let a) = command else { return [] }
         let lossless = a.certificate?.provenZero ?? true
         let chosen = DecisionRecord.Candidate(
-            node: a.node, isChosen: true, reason: lossless ? "SE4: proven lossless" : "SE6: the best candidate, not proven lossless")
+            node: a.node, isChosen: true,
+            reason: lossless ? "SE4: proven to have every synchronous commit" : "SE6: the best candidate, not proven lossless")
         return [chosen] + notChosen.map { DecisionRecord.Candidate(node: $0.node, reason: $0.reason) }
     }
 }

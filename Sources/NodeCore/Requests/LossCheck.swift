@@ -12,9 +12,7 @@ struct LossCheck {
         guard primary.phase != .assigned, node != primary.node, observed.fresh(primary.node) == nil else { return nil }
         let answers = expectedAnswers
         guard let position = answers[node]?.position else { return nil }
-        if state.synchronous.promisedMode == .off || state.synchronous.rules.allSatisfy({ $0.required == 0 }) {
-            return unprovenObjection(node, primary, position, allowed)
-        }
+        if state.synchronous.toleratesLoss { return unprovenObjection(node, primary, position, allowed) }
         let proof = LosslessProof(state: state, pledges: answers)
         guard let answer = answers[node], !proof.isLossless(answer) else { return nil }
         guard let bound = proof.bound else {
@@ -26,7 +24,7 @@ struct LossCheck {
         return lossRefusal(node, loss, "\"\(node)\" has \(position.lsn), and up to \(bound.lsn) may have been acknowledged")
     }
 
-    /// SE6, mode `off`, also while waiting is being turned on: what is known of the loss already says that it would be refused.
+    /// SE6, mode `off`: what is known of the loss already says that it would be refused.
     private func unprovenObjection(
         _ node: NodeName, _ primary: PrimaryRecord, _ position: WALPosition, _ allowed: UInt64?
     ) -> BastionError? {
@@ -35,11 +33,11 @@ struct LossCheck {
         let isUnlimited = allowed == nil && limit == 0
         let loss = end - position.lsn
         guard !isUnlimited, loss > limit else { return nil }
-        return lossRefusal(node, loss, "\"\(node)\" has \(position.lsn), the primary last reported \(end)")
+        return lossRefusal(node, loss, "\"\(node)\" has \(position.lsn), the primary last reported \(end)", extent: "at least")
     }
 
-    private func lossRefusal(_ node: NodeName, _ loss: UInt64?, _ facts: String) -> BastionError {
-        let bound = loss.map { "up to \($0) bytes of acknowledged WAL could be lost" } ?? "the possible data loss is unknown"
+    private func lossRefusal(_ node: NodeName, _ loss: UInt64?, _ facts: String, extent: String = "up to") -> BastionError {
+        let bound = loss.map { "\(extent) \($0) bytes of acknowledged WAL could be lost" } ?? "the possible data loss is unknown"
         let others = state.dataNodes.map(\.name).filter { $0 != node && $0 != state.primary?.node }
         let option = loss.map { "--allow-data-loss \($0)" } ?? "--allow-unknown-loss"
         let allowance = ", or accept the loss with `pgbastion failover --to \(node) \(option)`"

@@ -12,7 +12,7 @@ struct SettingsPlanner: RequestPlanner {
         guard changes else {
             return .reply(ClusterReply(alreadySo: true, summary: "the settings already have these values"))
         }
-        if let refusal = PostgresParameterRules.refusal(set: Set(set.keys), unset: Set(unset), overrides: Set(metadata.overrides)) {
+        if let refusal = PostgresParameterRules.refusal(set: set, unset: Set(unset), overrides: Set(metadata.overrides)) {
             return .refuse(refusal)
         }
         let now = { (name: String) in present[name] ?? "not managed" }

@@ -66,7 +66,7 @@ struct ClusterViewBuilder {
                     until: hold.since.map { WallTime.text(milliseconds: $0 + hold.durationMilliseconds) })
             }
         }
-        v.synchronous = synchronousView
+        v.synchronous = SynchronousViewBuilder(observed: observed).view
         v.operation = state.operation.map(operations.operationView)
         v.recentOperations =
             state.finished.reversed().map(operations.operationView) + state.directives.compactMap(operations.reinitializeView).reversed()
@@ -146,22 +146,6 @@ struct ClusterViewBuilder {
         }
         if agentContext.holdsLease, guardStatus?.mode == .sole { view.isLeaseEndless = true }
         return view
-    }
-
-    private var synchronousView: SynchronousView {
-        var s = SynchronousView()
-        s.mode = state.synchronous.mode.rawValue
-        s.isChanging = state.synchronous.isSettled ? nil : true
-        s.required = state.synchronous.current?.required ?? 0
-        s.members = state.synchronous.current?.members.map(\.node) ?? []
-        // The file counts too: the cluster may not have taken its value yet.
-        let wanted: Int = max(state.synchronous.wanted, observed.settings.synchronousNodeCount ?? 1)
-        s.wanted = wanted > 1 ? wanted : nil
-        let isWeaker: Bool = s.required < wanted || state.synchronous.rules.contains(where: state.sitePlacement.lacksRemoteConfirmation)
-        s.degraded = state.synchronous.degraded || (state.synchronous.mode != .off && isWeaker)
-        s.unsettledRules = state.synchronous.isSettled ? nil : state.synchronous.rules.dropLast().map(\.facts)
-        s.namedStandbys = observed.settings.namesStandbys ? state.synchronous.alwaysConfirming : nil
-        return s
     }
 
     private func nodeView(_ node: NodeRecord, assessment: NodeAssessment, _ routing: RoutingView, _ now: ClockStamp) -> NodeView {

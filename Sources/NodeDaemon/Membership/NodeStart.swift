@@ -56,6 +56,7 @@ package struct NodeStart: Sendable {
         }
         guard let bootstrapRefusal else {
             (bootstraps, rejoins, joins) = (true, false, false)
+            if !isTakenOver { try AdoptedDurability.recordStandbys(configuration: configuration) }
             // `migrate patroni` has shown them.
             for change in isTakenOver ? [] : configuration.adoptionChanges ?? [] {
                 logs.write(.info, "adoption: \(change)", ["event": "postgres.adoption_change"])

@@ -22,6 +22,7 @@ package struct DocumentFacts {
         facts.hasRestartHold = state.isTrue("restart_hold.active")
         facts.isPaused = state.isTrue("paused.active")
         facts.synchronousMode = state.string("synchronous.mode") ?? "off"
+        facts.isSynchronousModeAutomatic = state.isTrue("synchronous.automatic")
         facts.synchronousCount = Int(state.find("synchronous.wanted")?.integer ?? 1)
         let unsettled: [StatePlace] = state.list("synchronous.unsettled_rules") ?? []
         facts.rules = unsettled.compactMap { rule(at: $0, primary: $0.string("primary")) }

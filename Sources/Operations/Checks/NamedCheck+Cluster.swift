@@ -54,6 +54,9 @@ extension NamedCheck {
                 expected: "be agree")
         },
         NamedCheck("synchronous.not_degraded", "commits wait for as many replicas as configured") { asked in
+            if let problem = asked.state.string("synchronous.problem") {
+                return asked.state.fail("synchronous.problem", problem, expected: "be absent")
+            }
             let mode = asked.state.string("synchronous.mode") ?? "-"
             let required: Int64 = asked.state.find("synchronous.required")?.integer ?? 0
             let isLocal: Bool = required >= asked.state.find("synchronous.wanted")?.integer ?? 1 && asked.state.find("site_policy") != nil

@@ -15,7 +15,9 @@ package struct WeakerGuarantee: Sendable, Hashable {
         let state: StatePlace = StatePlace(document)
         let name: String = (input["node"] ?? input["name"])?.string ?? ""
         func absence(_ parts: NodeAbsence.Parts, _ duration: String) -> [WeakerGuarantee] {
-            NodeAbsence(state: state, name: name, parts: parts)?.effects.map { Self(kind: $0.kind, effect: $0.text, duration: duration) }
+            NodeAbsence(document: document, name: name, parts: parts)?.effects.map {
+                Self(kind: $0.kind, effect: $0.text, duration: duration)
+            }
                 ?? []
         }
         switch operation {
@@ -43,7 +45,7 @@ package struct WeakerGuarantee: Sendable, Hashable {
             // One replica is promoted, and the old primary does not replace it at once.
             let target: String? = (input["to"] ?? input["node"])?.string ?? NodeAbsence.replicas(in: state).first?.name
             let duration: String = "until \(state.string("primary.name") ?? "the old primary") streams from the new primary"
-            return NodeAbsence(state: state, name: target ?? "", parts: .server)?.effects
+            return NodeAbsence(document: document, name: target ?? "", parts: .server)?.effects
                 .map { Self(kind: $0.kind, effect: $0.text, duration: duration) } ?? []
         default: return []
         }
@@ -64,10 +66,15 @@ private struct NodeAbsence {
     private let state: StatePlace
     private let node: StatePlace
     private let parts: Parts
+    private let minimum: SynchronousMinimum
 
-    init?(state: StatePlace, name: String, parts: Parts) {
+    init?(document: JSONValue, name: String, parts: Parts) {
+        state = StatePlace(document)
         guard let node = state.node(name) else { return nil }
-        (self.state, self.node, self.parts) = (state, node, parts)
+        (self.node, self.parts) = (node, parts)
+        let facts: ClusterFacts = DocumentFacts(document: document).facts
+        let leaves: Bool = parts.contains(.membership) || parts == .confirmations
+        minimum = facts.synchronousMinimum(under: facts.primary?.name, without: leaves ? NodeName(name) : nil)
     }
 
     static func replicas(in state: StatePlace) -> [StatePlace] { state.list("nodes")?.filter { $0.isTrue("streaming") } ?? [] }
@@ -102,8 +109,8 @@ private struct NodeAbsence {
         guard parts.contains(.confirmations), countsAsReplica, let mode = state.string("synchronous.mode"), mode != "off",
             let required = state.find("synchronous.required")?.integer, left < max(1, required)
         else { return nil }
-        if mode == "strict" { return "commits block" }
-        return left == 0 ? "commits are asynchronous, so a failover can lose some" : "commits wait for only \(left) of \(required) replicas"
+        if left < minimum.replicas { return "commits block" }
+        return left == 0 ? "commits are on the primary's disk only" : "commits wait for only \(left) of \(required) replicas"
     }
 
     /// SE14: the node is the last one outside the primary's site that commits can wait for.
@@ -114,7 +121,7 @@ private struct NodeAbsence {
         guard parts.contains(.confirmations), countsAsReplica, state.string("site_policy.synchronous") == "remote",
             let mode = state.string("synchronous.mode"), mode != "off", confirmsRemotely(node), !others.contains(where: confirmsRemotely)
         else { return nil }
-        return mode == "strict" ? "commits block" : "commits wait for no other site, so the loss of the primary's can lose some"
+        return minimum.isRemote ? "commits block" : "commits wait for no other site, so the loss of the primary's can lose some"
     }
 
     private var failover: String? {

@@ -31,8 +31,10 @@ package struct RoleChangeOutput: OperationOutput {
         var sentence = "\(to) is the primary" + (newTimeline.map { " (timeline \($0))" } ?? "")
         if let writeGapSeconds { sentence += "; writes waited \(DecimalText.oneDigit(writeGapSeconds)) s" }
         if let end = endOfLease { sentence += "; \(end)" }
-        if provenLossless == true { sentence += "; nothing acknowledged was lost" }
-        if let lostBytesMax, lostBytesMax > 0 { sentence += "; at most \(SizeValue(bytes: lostBytesMax)) were lost" }
+        if provenLossless == true { sentence += lostBytesMax == 0 ? "; nothing acknowledged was lost" : "; no synchronous commit was lost" }
+        if provenLossless == false {
+            sentence += lostBytesMax.map { "; at most \(SizeValue(bytes: $0)) were lost" } ?? "; the loss is unknown"
+        }
         return ([sentence] + (sessions?.lines(isForecast: false) ?? [])).joined(separator: "\n")
     }
 
@@ -48,8 +50,8 @@ package struct RoleChangeOutput: OperationOutput {
     }
 
     package var warnings: [String] {
-        guard let lostBytesMax, lostBytesMax > 0, provenLossless != true else { return [] }
-        return ["at most \(lostBytesMax) bytes of WAL were lost"]
+        guard provenLossless == false, lostBytesMax != 0 else { return [] }
+        return [lostBytesMax.map { "at most \($0) bytes of WAL were lost" } ?? "an unknown amount of WAL was lost"]
     }
 }
 

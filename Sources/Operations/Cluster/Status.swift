@@ -93,6 +93,8 @@ package struct StatusOutput: OperationOutput {
         package var wanted: Int?
         /// `synchronous.site`; absent while it is `any`.
         package var site: SitePolicy.Synchronous?
+        /// Why commits are blocked, or do not wait; absent otherwise.
+        package var problem: String?
     }
 
     package var cluster: Cluster
@@ -146,7 +148,7 @@ package struct StatusOutput: OperationOutput {
         synchronous = Synchronous(
             mode: view.synchronous.mode, degraded: view.synchronous.degraded, required: view.synchronous.required,
             members: view.synchronous.members, changing: view.synchronous.isChanging, wanted: view.synchronous.wanted,
-            site: view.sitePolicy.flatMap { $0.synchronous == .any ? nil : $0.synchronous })
+            site: view.sitePolicy.flatMap { $0.synchronous == .any ? nil : $0.synchronous }, problem: view.synchronous.problem)
         sites = view.siteLosses
         operation = view.operation.map(OperationRow.init)
         let open = view.planRows.filter { $0.endedAt == nil }
@@ -194,6 +196,7 @@ package struct StatusOutput: OperationOutput {
         findings += view.leftLogicalSlots.map { "\($0.node): \($0.text)" }
         for peer in view.peers where !peer.reachable { findings.append("\(peer.name) does not answer") }
         if view.synchronous.degraded { findings.append("synchronous replication is degraded") }
+        if let problem = view.synchronous.problem { findings.append(problem) }
         return findings
     }
 }
@@ -221,6 +224,7 @@ extension StatusOutput {
         var lines = [header]
         if splitBrain { lines.append("SPLIT BRAIN: two writable servers were detected; routing to both has stopped") }
         if staleSeconds > 0 { lines.append("no contact with a Raft leader for \(DecimalText.age(staleSeconds))") }
+        if let problem = synchronous.problem { lines.append(problem) }
         if let operation { lines.append(operation.progressLine) }
         lines += (planned ?? []).map(\.statusLine)
         lines += (waitingRuns ?? []).map(\.statusLine)
@@ -247,7 +251,7 @@ extension StatusOutput {
         let wanted = [synchronous.wanted.map(String.init), isRemote ? "remote" : nil].compactMap { $0 }.joined(separator: " ")
         let sync =
             synchronous.mode == "off"
-            ? "sync off"
+            ? "sync off" + (synchronous.degraded ? " DEGRADED" : "")
             : "sync \(synchronous.mode) \(synchronous.required) of \(synchronous.members.count)"
                 + (synchronous.degraded ? " DEGRADED" + (wanted.isEmpty ? "" : " (\(wanted) wanted)") : isRemote ? " remote" : "")
         let follows = standbyOf.map { of in

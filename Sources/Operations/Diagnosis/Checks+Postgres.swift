@@ -47,6 +47,13 @@ extension DiagnosisCheck {
             return .fail("the adoption makes \(DiagnosisCheck.count(changes.count, "change"))", detail: changes.joined(separator: "\n"))
         },
         server(
+            "adoption_allowed", .error, before: true, topics: [.machine], asks: "the first start would accept an existing server",
+            hint: "correct that before the first start"
+        ) { postgres in
+            if let refusal = postgres.adoptionRefusal { return .fail(refusal.message, hint: refusal.hint) }
+            return postgres.adoptionChanges == nil ? .skipped("there is no server to adopt") : .ok("it can be adopted")
+        },
+        server(
             "running", .error, topics: [.postgres], asks: "the server runs",
             hint: "see the server's log and `pgbastion health`"
         ) { postgres in
@@ -276,7 +283,9 @@ extension DiagnosisCheck {
             hint: "`pgbastion node restart NODE --daemon`: PostgreSQL keeps running"
         ) { facts in
             guard let isInstalled = facts.machine.daemonIsInstalled else { return .skipped("no daemon reported its program") }
-            return isInstalled ? .ok("the daemon runs the installed program") : .fail("the daemon still runs version \(facts.version) from before an upgrade")
+            return isInstalled
+                ? .ok("the daemon runs the installed program")
+                : .fail("the daemon still runs version \(facts.version) from before an upgrade")
         },
         machine(
             "upgrade", "server_restarted", .warning, asks: "PostgreSQL runs the program that is installed",
@@ -284,7 +293,8 @@ extension DiagnosisCheck {
         ) { facts in
             guard facts.kind == .data else { return .skipped("this node is a witness") }
             guard let isInstalled = facts.postgres?.serverIsInstalled else { return .skipped("the server's process could not be seen") }
-            return isInstalled ? .ok("PostgreSQL runs the installed program") : .fail("PostgreSQL still runs the program from before an upgrade")
+            return isInstalled
+                ? .ok("PostgreSQL runs the installed program") : .fail("PostgreSQL still runs the program from before an upgrade")
         },
         DiagnosisCheck(
             "upgrade", "feature_level", .info, needs: .daemon, topics: [.raft], asks: "the cluster uses no feature this node lacks",

@@ -149,6 +149,7 @@ package enum ExampleCluster {
         operation.newTimeline = TimelineID(6)
         operation.lsn = LSN(0x5000108)
         operation.provenLossless = true
+        operation.lostBytesMax = 0
         return operation
     }
 

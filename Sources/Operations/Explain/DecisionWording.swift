@@ -4,7 +4,9 @@
 ///   and of the state digest, which members of different versions compare.
 enum DecisionWording {
     private static let phrases: [String: [(stored: String, shown: String)]] = [
-        "primary.assigned": [(" is appointed with token", " is being promoted with fencing token"), ("nothing is lost", "no data loss")],
+        "primary.assigned": [
+            (" is appointed with token", " is being promoted with fencing token"), ("nothing is lost", "no synchronous commit lost"),
+        ],
         "primary.released": [("token ", "fencing token "), (" is given up ", " is released ")],
         "primary.promoted": [("token ", "the primary with fencing token "), (" serves on ", " accepts writes on ")],
         "primary.abandoned": [("the promotion of token ", "the promotion with fencing token "), (" is given up: ", " is abandoned: ")],

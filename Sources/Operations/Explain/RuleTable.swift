@@ -59,6 +59,6 @@ package enum RuleTable {
         members.upgraded every member's program can read the change
         slot.inactive the slot is inactive
         slot.unused no member of the cluster needs the slot
-        pgconfig.allowed the setting runs no program, and belongs neither to one node nor to pgbastion
+        pgconfig.allowed the setting runs no program, lets no commit skip the replicas, and belongs neither to one node nor to pgbastion
         """
 }

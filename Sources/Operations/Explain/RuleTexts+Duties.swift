@@ -19,8 +19,8 @@ extension RuleTable {
         D16 Every set of nodes that can acknowledge a commit always overlaps every set whose responses suffice for promotion
         D17 A stronger acknowledgement rule counts only once settled; a weaker one is committed before PostgreSQL applies it
         D18 A new member of the synchronous set counts only after it has flushed all earlier WAL
-        D19 In quorum and strict modes, only a node that is proven lossless is promoted automatically
-        D20 With too few members, strict mode lists a nonexistent standby, never * or an empty list
+        D19 Unless the synchronous mode is set to off, only a node that is proven lossless is promoted automatically
+        D20 Commits block while too few replicas stream: in strict mode, and by default with three or more data nodes
         D21 A proof uses the positions that standbys confirmed, not the primary's current LSN
         D22 A new primary's synchronous set contains only nodes that can stream from it
         D23 After a restart in place in strict mode, clients wait for the synchronous set

@@ -125,7 +125,7 @@ package struct PgconfigChange: Sendable {
     }
 
     private func commit(_ view: ClusterView, in context: OperationContext) async throws(BastionError) -> PgconfigOutput {
-        let refusal = PostgresParameterRules.refusal(set: Set(set.keys), unset: Set(unset), overrides: context.overrides)
+        let refusal = PostgresParameterRules.refusal(set: set, unset: Set(unset), overrides: context.overrides)
         if let refusal { throw refusal }
         try refuseLessThanSlotsNeed(view)
         try await checkValues(view, context)
@@ -135,7 +135,7 @@ package struct PgconfigChange: Sendable {
             var output = PgconfigOutput(view)
             output.plan = plan
             output.plan?.steps = plan.steps.map { redacted(step: $0, view) }
-            let skipped = PostgresParameterRules.refusal(set: Set(set.keys), unset: Set(unset), overrides: [])
+            let skipped = PostgresParameterRules.refusal(set: set, unset: Set(unset), overrides: [])
             output.plan?.checks.append(
                 PlanCheck("pgconfig.allowed", skipped == nil, overridable: skipped != nil, or: skipped?.message ?? ""))
             return output

@@ -15,7 +15,8 @@ extension StateDocument {
         primary = Primary(view)
         synchronous = Synchronous(
             mode: view.synchronous.mode, degraded: view.synchronous.degraded, required: view.synchronous.required,
-            members: view.synchronous.members, wanted: view.synchronous.wanted, unsettledRules: view.synchronous.unsettledRules)
+            members: view.synchronous.members, wanted: view.synchronous.wanted, unsettledRules: view.synchronous.unsettledRules,
+            automatic: view.synchronous.isAutomatic, problem: view.synchronous.problem)
         sitePolicy = view.sitePolicy ?? (view.nodes.contains { $0.site != nil } ? SitePolicy() : nil)
         nodes = view.nodes.map { StateNode($0, in: view) }
         vip = Address(view)

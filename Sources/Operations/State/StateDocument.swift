@@ -58,6 +58,10 @@ package struct StateDocument: Codable, Sendable {
         package var wanted: Int?
         /// The rules that still count while the set changes; absent otherwise.
         package var unsettledRules: [ClusterFacts.Rule]?
+        /// true if `synchronous.mode` is `auto`; absent otherwise.
+        package var automatic: Bool?
+        /// Why commits are blocked, or do not wait; absent otherwise.
+        package var problem: String?
     }
     package struct Address: Codable, Sendable {
         @Nullable package var address: String? = nil

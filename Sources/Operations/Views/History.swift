@@ -15,7 +15,15 @@ package enum HistoryOperation: CatalogueOperation {
             @Nullable package var timeline: TimelineID?
             @Nullable package var lsn: LSN?
             package var reason: String
+            /// Of the old primary's WAL; null if its end is unknown.
             @Nullable package var lostBytesMax: UInt64?
+            /// Whether the new primary has every commit that waited for the synchronous replicas; absent if nothing was recorded.
+            package var provenLossless: Bool?
+
+            var lossText: String {
+                if provenLossless == true, lostBytesMax != 0 { return "no synchronous commit" }
+                return lostBytesMax.map { SizeValue(bytes: $0).description } ?? (provenLossless == nil ? "-" : "unknown")
+            }
         }
         package var changes: [Change]
         package var text: String {
@@ -24,8 +32,7 @@ package enum HistoryOperation: CatalogueOperation {
             for change in changes {
                 table.add(
                     change.at, change.kind, change.from.orDash, change.to.orDash, change.timeline.orDash,
-                    change.lsn.orDash, change.lostBytesMax.map { SizeValue(bytes: $0).description } ?? "-",
-                    change.reason)
+                    change.lsn.orDash, change.lossText, change.reason)
             }
             return table.text
         }
@@ -49,7 +56,7 @@ package enum HistoryOperation: CatalogueOperation {
             Output.Change(
                 at: operation.finishedAt ?? operation.startedAt, kind: operation.kind, from: operation.from,
                 to: operation.to, timeline: operation.newTimeline, lsn: operation.lsn, reason: reason(of: operation),
-                lostBytesMax: operation.lostBytesMax)
+                lostBytesMax: operation.lostBytesMax, provenLossless: operation.provenLossless)
         }
         // Older ones are known only from the timelines they began.
         let older = view.history.filter { !known.contains($0.timeline) }.map { entry in

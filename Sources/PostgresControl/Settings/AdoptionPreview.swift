@@ -3,8 +3,8 @@ import Host
 
 /// AG17: what changes for a server when pgbastion takes it over. PostgreSQL says what each setting is before and after.
 package struct AdoptionPreview: Sendable {
-    /// They follow from the node's role, or are compared as paths.
-    private static let skippedPrefixes: [String] = ["primary_", "pgbastion.", "config_file", "data_directory"]
+    /// They follow from the node's role, are kept, or are compared as paths.
+    private static let skippedPrefixes: [String] = ["primary_", "pgbastion.", "synchronous_standby_names", "config_file", "data_directory"]
     /// `postgres -C` prints none.
     private static let units: [String: String] = [
         "wal_sender_timeout": "ms", "wal_receiver_timeout": "ms", "wal_retrieve_retry_interval": "ms", "max_slot_wal_keep_size": "MB",
@@ -21,12 +21,10 @@ package struct AdoptionPreview: Sendable {
 
     /// One line for each difference; nil if there is no data, it is managed already, or this user cannot read its configuration.
     package var changes: [String]? {
-        guard let version = DataDirectory.version(input.dataDirectory), !Files.exists(input.settingsFile) else { return nil }
+        guard let version = unmanagedVersion else { return nil }
         let layout = ConfigurationLayout(input, major: version.major)
         let given: [String: String] = commandLine
-        let files = SettingQuery(binDirectory: input.binDirectory, dataDirectory: input.dataDirectory, configFile: layout.configFile)
-        var present: SettingQuery = files
-        present.overrides = given.map { "\($0.key)=\($0.value)" }
+        let (files, present) = (query(layout: layout, given: [:]), query(layout: layout, given: given))
         guard present.value(of: "port") != nil else { return nil }
         let wanted: [String: String] = wanted(version: version, layout: layout, present: present)
         let names: [String] = Set(wanted.keys).union(given.keys).filter { !Self.skippedPrefixes.contains(where: $0.hasPrefix) }.sorted()
@@ -40,7 +38,7 @@ package struct AdoptionPreview: Sendable {
             let after: String = Self.mayHoldSecret(name: name) ? value : files.meaning(of: value, for: name) ?? value
             return after == before ? nil : Self.line(name: name, from: before, to: after)
         }
-        return (refusal.map { [$0.message] } ?? []) + settings + accessRules(layout: layout)
+        return settings + accessRules(layout: layout)
     }
 
     /// The operator's values that the adoption would lose, and that become managed settings instead: those of the running server's command
@@ -76,6 +74,20 @@ package struct AdoptionPreview: Sendable {
         guard let version = DataDirectory.version(input.dataDirectory), !Files.exists(input.settingsFile) else { return nil }
         let layout: ConfigurationLayout = ConfigurationLayout(input, major: version.major)
         return Files.text(of: layout.configFile)?.contains(LocalConfiguration.includeMark) == false ? layout : nil
+    }
+
+    /// The server's value before the adoption; nil if there is no server to adopt.
+    package func presentValue(of name: String) -> String? {
+        unmanagedVersion.flatMap { query(layout: ConfigurationLayout(input, major: $0.major), given: commandLine).value(of: name) }
+    }
+
+    private var unmanagedVersion: PostgresVersion? { Files.exists(input.settingsFile) ? nil : DataDirectory.version(input.dataDirectory) }
+
+    /// - Parameter given: The settings of the server's command line.
+    private func query(layout: ConfigurationLayout, given: [String: String]) -> SettingQuery {
+        SettingQuery(
+            binDirectory: input.binDirectory, dataDirectory: input.dataDirectory, configFile: given["config_file"] ?? layout.configFile,
+            overrides: given.map { "\($0.key)=\($0.value)" })
     }
 
     private func wanted(version: PostgresVersion, layout: ConfigurationLayout, present: SettingQuery) -> [String: String] {

@@ -19,7 +19,7 @@ import Testing
 
     @Test func `a clone of one of two replicas weakens nothing`() throws { #expect(try effects("node.reinit", ["node": "node2"]) == []) }
 
-    @Test(arguments: [("quorum", ["commits are asynchronous, so a failover can lose some"]), ("strict", ["commits block"]), ("off", [])])
+    @Test(arguments: [("quorum", ["commits are on the primary's disk only"]), ("strict", ["commits block"]), ("off", [])])
     func `the last replica takes synchronous commits and the failover with it`(mode: String, durability: [String]) throws {
         #expect(try effects("node.reinit", ["node": "node2"], node3IsLost: true, mode: mode) == durability + ["no replica can take over"])
     }

@@ -53,6 +53,7 @@ package final class SimChecks {
             if newestState.synchronous.rules.first != before.synchronous.rules.first { commits.rulesDropped(sim) }
             if newestState.synchronous.mode == .off, before.synchronous.mode != .off { commits.turnedOffAt = sim.now }
             if newestState.isStandby { commits.strictCount = 0 }
+            commits.applied(newestState)
             timelines.applied(newestState, sim)
             parts.applied(newestState, sim)
             features.applied(newestState, sim)
@@ -131,8 +132,16 @@ package final class CommitChecker {
     /// The most replicas that a commit in settled strict mode has waited for. No run lowers `synchronous.node_count`, but a standby
     /// cluster has no mode.
     var strictCount = 0
+    /// In mode `auto`, commits have waited for a replica, and ever since there have been two nodes that they may wait for.
+    private var hasMinimum = false
     package var acknowledgedCount: Int { acknowledgedRows.count }
     package var protectedCount: Int { protected.count }
+
+    func applied(_ state: ClusterState) {
+        let usable = state.dataNodes.count { $0.standing != .refused && !$0.tags.nosync && $0.tags.replicatefrom == nil }
+        let isAutomatic = state.synchronous.configured == nil && state.synchronous.mode != .off
+        hasMinimum = isAutomatic && usable >= 3 && (hasMinimum || (state.synchronous.isSettled && !state.synchronous.degraded))
+    }
 
     func acknowledged(_ row: UInt64, end: UInt64, on machine: SimMachine, _ sim: Simulation) {
         acknowledgedRows.insert(row)
@@ -149,7 +158,12 @@ package final class CommitChecker {
         if synchronous.mode == .strict, isCurrent, server.names.required < strictCount {
             sim.violate("D20", "\(machine.name) acknowledged row \(row) with \(server.names.required) of \(strictCount) replicas")
         }
-        if synchronous.mode == .strict, synchronous.isSettled, isCurrent, synchronous.wanted > 1 { strictCount = server.names.required }
+        if synchronous.mode == .strict, synchronous.configured == .strict, synchronous.isSettled, isCurrent, synchronous.wanted > 1 {
+            strictCount = server.names.required
+        }
+        if isCurrent, hasMinimum, server.names.required == 0 {
+            sim.violate("D20", "\(machine.name) acknowledged row \(row) on one disk, with three data nodes and the default mode")
+        }
         guard synchronous.mode != .off, !synchronous.degraded else { return }
         // A server that should be gone (AS1 broken) and never waited for standbys promised nothing.
         guard isCurrent || server.names.required > 0 else { return }
@@ -181,7 +195,13 @@ package final class CommitChecker {
         surviving.subtract(lost)
         guard let row = lost.min(), !sim.plan.breaksClocks else { return }
         sim.mark("loss recorded")
-        guard sim.checks.newestState.certificates.last(where: { $0.newToken == token })?.provenZero == true else { return }
+        let state = sim.checks.newestState
+        if state.operation?.isAutomatic == true, state.operation?.kind == .failover, state.synchronous.configured != .off {
+            sim.violate("PR2", "the automatic failover to \(machine.name) has lost row \(row)")
+        }
+        guard let certificate = state.certificates.last(where: { $0.newToken == token }),
+            certificate.provenZero || certificate.bytesMax == 0
+        else { return }
         sim.violate("PR4", "the failover to \(machine.name) is recorded as lossless, and row \(row) is missing")
     }
 

@@ -65,7 +65,7 @@ extension SimPlan {
         settings.policy.namesStandbys = random.chance(0.3)
         guard replicas >= 2 else { return }
         settings.policy.synchronousNodeCount = random.int((settings.policy.namesStandbys ? 1 : 2)...min(3, replicas))
-        settings.policy.synchronousMode = random.pick([.strict, .quorum])
+        settings.policy.synchronousMode = random.pick([.strict, seed % 3 == 0 ? .quorum : nil]) ?? nil
         faults += [.lagThenLose, .failover, .switchover]
     }
 
@@ -73,7 +73,7 @@ extension SimPlan {
         if nodes >= 3, random.chance(0.2) { witnesses = nodes == 3 ? 1 : random.int(1...2) }
         let dataNodes = nodes - witnesses
         if dataNodes >= 2, random.chance(witnesses > 0 ? 0.8 : 0.3) {
-            settings.policy.synchronousMode = random.pick([.strict, .strict, .quorum, .off])
+            settings.policy.synchronousMode = random.pick([nil, .strict, .quorum, .off]) ?? nil
         }
         if random.chance(0.25) {
             // One node at least may always take over.

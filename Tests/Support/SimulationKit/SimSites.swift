@@ -21,7 +21,7 @@ package struct SimSites: Sendable {
             return all[index < 2 || isEven ? index % dataSites : random.int(0...dataSites - 1)]
         }
         if random.chance(0.05) { names[nodes - 1] = nil }
-        settings.synchronous = random.pick([.remote, .remote, .remote, .local, .any])
+        settings.synchronous = random.pick([.remote, nil, nil, .local, .any]) ?? nil
         if random.chance(0.4) { settings.ranking = random.pick([["north", "west"], ["west"], ["east", "north"]]) }
         if random.chance(0.25) { settings.manual = random.pick([["west"], ["north"]]) }
         settings.cascade = random.chance(0.4)

@@ -199,9 +199,9 @@ package final class Simulation {
         }
         if blocksCommits { return nil }
         guard state.synchronous.isSettled else { return "the synchronous set is not settled" }
-        guard replicas.count < 2 || possible == 0 || !state.synchronous.degraded else { return "degraded" }
+        guard possible == 0 || !state.synchronous.degraded else { return "degraded" }
         let mode = plan.settings.policy.synchronousMode
-        guard possible < (mode == nil ? 2 : 1) || state.synchronous.mode == mode ?? .quorum else { return "the synchronous mode is wrong" }
+        guard possible == 0 || state.synchronous.mode == mode ?? .quorum else { return "the synchronous mode is wrong" }
         if let count = plan.settings.policy.synchronousNodeCount {
             let required = state.synchronous.current?.required
             guard required == min(count, possible) else { return "commits wait for \(required ?? 0) replicas, not \(count)" }

@@ -26,7 +26,7 @@ final class SiteChecker {
             let server = machine.postgres.server, server.token == state.primary?.token
         else { return }
         let isPromised = !state.synchronous.rules.contains(where: state.sitePlacement.lacksRemoteConfirmation)
-        if isPromised, state.synchronous.mode == .strict { isStrictlyRemote = true }
+        if isPromised, state.synchronous.mode == .strict, state.synchronous.configured == .strict { isStrictlyRemote = true }
         guard isPromised || isStrictlyRemote else { return }
         sim.mark("commit waited for another site")
         if !server.downstreams.contains(where: { $0.confirmed >= end && sites.isRemote(machine.index, $0.downstream.machine.index) }) {
@@ -40,7 +40,10 @@ final class SiteChecker {
         if let node = state.sortedNodes.first(where: { $0.site != sim.site(of: sim.machine($0.name)) }) {
             return "\(node.name) has no site"
         }
-        guard state.sitePlacement.policy == sites.settings.applied(to: SitePolicy()) else { return "the site policy is not committed" }
+        let spansSites = Set(state.dataNodes.compactMap(\.site)).count > 1
+        guard state.sitePlacement.policy == sites.settings.applied(to: SitePolicy(), spansSites: spansSites, isStrict: false) else {
+            return "the site policy is not committed"
+        }
         guard let rule = state.synchronous.current, state.synchronous.mode != .off else { return nil }
         let wanted = state.dataNodes.filter {
             $0.name != primary && state.mayBeSynchronous($0, under: primary)
