@@ -51,7 +51,8 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     /// pg_basebackup into a new directory, old one to quarantine, rename (AG16). Draws a new data id. `slot` nil: none.
     case clone(source: PostgresEndpoint, slot: String?, keepOldSeconds: UInt64? = nil)
     /// pg_rewind against `source` (AG19). Draws a new data id when it writes; removes the marker only by `finishRejoin`.
-    case rewind(source: PostgresEndpoint)
+    /// `keepsWAL`: all diverged WAL is saved first, until an operator deletes it (AG29).
+    case rewind(source: PostgresEndpoint, keepsWAL: Bool = false)
     /// The rejoined server streams: remove the marker of clone or rewind (D48).
     case finishRejoin
     /// Move the data directory aside (D49).

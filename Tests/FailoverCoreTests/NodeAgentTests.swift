@@ -60,7 +60,7 @@ import Testing
         let bench = AgentBench("a")
         bench.bServesTimeline3(fork: 800)
         bench.stopped(at(2, 900), wasStandby: false)
-        guard case .rewind(let source) = bench.job(.inspectStopped) else {
+        guard case .rewind(let source, _) = bench.job(.inspectStopped) else {
             Issue.record("no rewind: \(bench.evaluate())")
             return
         }

@@ -127,6 +127,24 @@ import Testing
         #expect(bench.order(.startInPlace(CoreBench.spec, token: FencingToken(1))) == "AG14")
     }
 
+    @Test func `AG28: a resumed token starts in place only under a new lease, and never after a higher one`() {
+        var earlier: CoreBench = CoreBench.primary()
+        earlier.crash()
+        earlier.advance(.seconds(5))
+        var bench: CoreBench = CoreBench(saved: earlier.core.saved)
+        let (token, former): (FencingToken, GuardIncarnation) = (FencingToken(1), GuardIncarnation(rawValue: 77))
+        #expect(bench.arm(1) == "GU4")
+        #expect(bench.order(.resume(token: token, incarnation: former)) == nil)
+        #expect(bench.status.incarnation == former)
+        #expect(bench.order(.startInPlace(CoreBench.spec, token: token)) == "D1")
+        #expect(bench.arm(1) == nil)
+        #expect(bench.order(.startInPlace(CoreBench.spec, token: token)) == nil)
+
+        var later: CoreBench = CoreBench()
+        later.arm(2)
+        #expect(later.order(.resume(token: token, incarnation: former)) == "GU4")
+    }
+
     @Test func `LE4: no start in place with less than 1 s left`() {
         var bench = CoreBench.primary()
         bench.crash()

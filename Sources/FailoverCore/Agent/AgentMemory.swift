@@ -165,7 +165,7 @@ struct AgentMemory: Sendable {
                 copies.failed(source, now)
                 watch.copyFailed(now: now)
             }
-            if case .rewind(let source) = action {
+            if case .rewind(let source, _) = action {
                 // AG19: a source that does not answer is no reason to clone.
                 if error.code == .unavailable { copies.failed(source, now) } else { rewindFailed = true }
             }

@@ -146,7 +146,8 @@ extension NodeAgent {
             return clone(upstream, reason: reason, cause: reason, keeping: data.retention, c)
         }
         guard hasCheckpoint(primary, c) else { return AgentDecision(.awaitingCheckpoint(of: primary.node, cause: cause), [.watchClosely]) }
-        return AgentDecision(.copying(cause: cause), memory.copies.isOver(for: upstream, c.now) ? [.act(.rewind(source: upstream))] : [])
+        let action: PostgresAction = .rewind(source: upstream, keepsWAL: data.mayHoldAcknowledgedCommits)
+        return AgentDecision(.copying(cause: cause), memory.copies.isOver(for: upstream, c.now) ? [.act(action)] : [])
     }
 
     private mutating func clone(

@@ -50,7 +50,7 @@ struct NodeWait {
         case .recover: "archive recovery to end"
         case .inspectStopped: "pg_waldump to find the end of its WAL"
         case .clone(let source, _, _): "the copy from \(source.label) to end"
-        case .rewind(let source): "pg_rewind from \(source.label) to end"
+        case .rewind(let source, _): "pg_rewind from \(source.label) to end"
         case .quarantine: "its data directory to be quarantined"
         case .upgrade: "its step of the major upgrade to end"
         case .stopReceiver: "its WAL receiver to stop, so that it can pledge"

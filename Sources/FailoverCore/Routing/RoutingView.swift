@@ -74,7 +74,7 @@ package struct RoutingView: Sendable {
             table.primary = backend(node)
         }
         // PX1: a fenced or deposed primary keeps no session.
-        if primary.phase == .ended { table.cut[primary.node] = "it is no longer the primary" }
+        if primary.phase == .ended, !isCuttingOver(from: primary) { table.cut[primary.node] = "it is no longer the primary" }
         for node in state.dataNodes where node.name != primary.node {
             let state: AgentState? = reports[node.name]?.report.knownState
             if state == .cloning || state == .rewinding || state == .fenced { table.cut[node.name] = state?.rawValue }
@@ -93,6 +93,14 @@ package struct RoutingView: Sendable {
             facts.server?.isInRecovery == false
         else { return nil }
         return facts.readiness?.dependencies
+    }
+
+    /// In a cutover, the fenced primary ends its sessions itself. A standby cluster that streams through a proxy needs its last WAL.
+    private func isCuttingOver(from primary: PrimaryRecord) -> Bool {
+        guard state.paused != nil, state.operation == nil, primary.released == nil, state.nodes[primary.node]?.standing == .fenced,
+            let timed = reports[primary.node], now.since(timed.at) <= settings.reportMaxAge, let status = timed.report.guardStatus
+        else { return false }
+        return status.postmasterPID != nil && !status.isSuspended
     }
 
     /// PX3: inside a switchover new sessions wait.

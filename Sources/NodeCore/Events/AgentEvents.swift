@@ -18,7 +18,7 @@ enum AgentEvents {
             let place = source.isOutside ? "\(source.host):\(source.port), which this cluster follows" : source.node.rawValue
             let reason: String = agent.cloneReason.map { ": \($0)" } ?? ""
             effects.log(.info, "agent.clone", "cloning the data directory from \(place)\(reason)", fields(source))
-        case .rewind(let source):
+        case .rewind(let source, _):
             effects.log(.info, "agent.rewind", "demote: rewinding the data directory to follow \(source.node)", fields(source))
         case .upgrade(let step, let upgrade):
             let name: Substring = String(describing: step).prefix { $0.isLetter }

@@ -139,6 +139,12 @@ struct PostgresUpgradePlanner: RequestPlanner {
             "no_long_transaction", server.longestTransactionSeconds ?? 0 <= Self.maxTransactionSeconds,
             or: "a transaction has run for more than \(Int(Self.maxTransactionSeconds)) s", "see pg_stat_activity")
         review.ask("no_base_backup", !server.isBaseBackupRunning, or: "a base backup is running", "wait until it has ended")
+        // The node has answered this before its rehearsal, which can take minutes.
+        if !metadata.rehearses, let names = UnloggedStop.relations(state: state, primary: observed.fresh(upgrade.primary)) {
+            let id: String = "upgrade.unlogged_tables"
+            review.ask(
+                id, .refusal(id, "unlogged relations would be emptied: \(names)", "run \(UnloggedData.declaration)", overridable: true))
+        }
         let confirming: [NodeRecord] = state.dataNodes.filter { (node: NodeRecord) -> Bool in
             upgrade.replicas.contains(node.name) && state.mayBeSynchronous(node, under: upgrade.primary)
         }

@@ -81,7 +81,16 @@ package final class GuardLink: @unchecked Sendable {
     package var guardedPostmaster: Int32? { queue.sync { status?.postmasterPID } }
 
     /// Does not wait for the guard, and hands over to no thread: a lease is renewed three times a second.
-    package func order(_ order: GuardOrder) { queue.sync { _ = client?.send(order) } }
+    package func order(_ order: GuardOrder) {
+        queue.sync {
+            // AG28: the agent repeats this order until a guard has taken it.
+            if case .resume = order, isGuardOutdated {
+                _ = replaceOutdatedGuard()
+            } else {
+                _ = client?.send(order)
+            }
+        }
+    }
 
     package func startServer(inPlace token: FencingToken?, mayReplaceGuard: Bool) {
         queue.async {

@@ -37,7 +37,8 @@ package enum PeerRemoveOperation: CatalogueOperation {
                 name: "force", kind: .flag, help: "remove it even if it is the primary or quorum would be lost",
                 raisesRiskTo: .destructive),
         ],
-        risk: .disruptive, scope: .leader, checks: ["node.not_primary*", "membership.removal_safe*", "synchronous.replicas_left*"],
+        risk: .disruptive, scope: .leader,
+        checks: ["node.not_primary*", "membership.removal_safe*", "synchronous.replicas_left*", "no_unlogged_data*"],
         errorCodes: [.preconditionFailed, .onlyVoter, .notFound, .noLeader, .timeout],
         examples: ["pgbastion peer remove node3 --yes"], aliases: ["remove-node"])
 

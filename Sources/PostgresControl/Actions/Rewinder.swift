@@ -34,7 +34,7 @@ actor Rewinder: ServerComponent {
     }
 
     /// The procedure of AG19. The error is `unavailable` if the source was the cause, so that another attempt may succeed.
-    func rewind(_ source: PostgresEndpoint, keepsWAL: Bool = false, _ reporter: JobReporter) async throws(BastionError) {
+    func rewind(_ source: PostgresEndpoint, keepsWAL: Bool, _ reporter: JobReporter) async throws(BastionError) {
         var journal: JobJournal = try JobJournal(kind: .rewind, input: input)
         let localFiles: LocalFiles = LocalFiles(input)
         let watcher: RewindWatcher = RewindWatcher(directory: input.dataDirectory, reporter: reporter)

@@ -142,9 +142,9 @@ actor ServerWorker: ServerComponent {
             try await reporting("clone", progress) { reporter throws(BastionError) in
                 try await self.reseeder.clone(source: source, slot: slot, keepOldSeconds: keepOldSeconds, reporter: reporter)
             }
-        case .rewind(let source):
+        case .rewind(let source, let keepsWAL):
             try await reporting("rewind", progress) { reporter throws(BastionError) in
-                try await self.rewinder.rewind(source, reporter)
+                try await self.rewinder.rewind(source, keepsWAL: keepsWAL, reporter)
             }
         case .finishRejoin: try DurableFiles.remove(input.markerFile)
         case .quarantine(let reason): try await reseeder.quarantine(reason)

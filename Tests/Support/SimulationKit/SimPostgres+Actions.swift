@@ -26,7 +26,7 @@ extension SimPostgres {
         switch action {
         case .clone(let source, _, let keepOld):
             begin(SimReplacement(self, source: source, isRewind: false, keepOldSeconds: keepOld), staging: duration * 9 / 10)
-        case .rewind(let source): begin(SimReplacement(self, source: source, isRewind: true), staging: duration / 2)
+        case .rewind(let source, _): begin(SimReplacement(self, source: source, isRewind: true), staging: duration / 2)
         case .upgrade(let step, let record): upgrade.begin(step, of: record)
         case .stopReceiver(let settings):
             // The reload reaches the receiver some time before the action sees that it is gone.
@@ -61,7 +61,9 @@ extension SimPostgres {
         case .recover: return failed("simulated machines have no backups")
         case .prepareStandby(let settings):
             guard server == nil, files.isPresent else { return failed("the server runs") }
-            if settings.upstream != nil, !files.wasStandby { logicalSlots.deleteSlotsAfterDemotion(keepsCopies: settings.carriesSlots == true) }
+            if settings.upstream != nil, !files.wasStandby {
+                logicalSlots.deleteSlotsAfterDemotion(keepsCopies: settings.carriesSlots == true)
+            }
             if settings.upstream == nil, !files.wasStandby { logicalSlots.recordSlotsOfFormerPrimary() }
             if settings.receivesWAL { logicalSlots.recordTimeline() }
             files.settings = settings
