@@ -303,6 +303,9 @@ package struct SlotFacts: Sendable, Codable, Hashable {
     package var isTemporary: Bool?
     /// PostgreSQL itself carries it to the replicas; nil before version 17.
     package var isFailover: Bool?
+    /// Of a logical slot: what its consumer has confirmed, and from where the one that streams now asked to start.
+    package var confirmedLSN: LSN?
+    package var requestedLSN: LSN?
     package init(name: String, isPhysical: Bool, isActive: Bool) {
         self.name = name
         self.isPhysical = isPhysical

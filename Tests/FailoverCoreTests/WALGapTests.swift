@@ -93,6 +93,27 @@ import Testing
         #expect(TimedReport(report: report("b", .replica, lsn: 900), at: start).lastPrimaryPosition == nil)
     }
 
+    /// What each reading shows of the slot: the position that its consumer asked for, or none, and the confirmed one.
+    @Test(
+        arguments: [
+            ([(901, 901)], true), ([(0, 800), (5000, 5000)], true), ([(900, 800), (5000, 5000)], false), ([(0, 950), (950, 950)], false),
+        ] as [([(UInt64, UInt64)], Bool)])
+    func `a consumer that first asks for a position beyond the fork loses its slot (AG26)`(readings: [(UInt64, UInt64)], isRefused: Bool) {
+        var primary: ServerFacts = server(inRecovery: false, timeline: 3, lsn: 9000)
+        primary.history = [TimelineSwitch(timeline: TimelineID(2), switchPoint: LSN(900))]
+        primary.slots = [SlotFacts(name: "cdc", isPhysical: false, isActive: false)]
+        var watch: ConsumerWatch = ConsumerWatch()
+        watch.notePromotion(of: primary)
+        for (requested, confirmed) in readings {
+            primary.slots[0].requestedLSN = requested == 0 ? nil : LSN(requested)
+            primary.slots[0].confirmedLSN = LSN(confirmed)
+            watch.observe(primary: primary, readAt: start)
+        }
+        let dropped: [String?] = [watch.takeRefusedSlot(now: start), watch.takeRefusedSlot(now: start)]
+        #expect(dropped == [isRefused ? "cdc" : nil, nil])
+        #expect((watch.warning(now: start) != nil) == isRefused)
+    }
+
     @Test(arguments: [(UInt64(1000), true), (UInt64(2000), false)])
     func `a consumer is reported only if it is ahead of the next reading too (AG26)`(nextEnd: UInt64, isReported: Bool) {
         var primary: ServerFacts = server(inRecovery: false, timeline: 3, lsn: 900)

@@ -102,6 +102,7 @@ extension NodeAgent {
         else { return nil }
         if memory.slots.gapFor != primary.token {
             memory.slots.gapFor = primary.token
+            memory.slots.consumers.notePromotion(of: server)
             memory.slots.gap = plannedGap(after: operation, server: server, c)
         }
         guard var gap = memory.slots.gap else { return nil }
@@ -134,15 +135,11 @@ extension NodeAgent {
         return SlotForecast.awaited(of: server, on: target, under: c.state.primary?.token) != nil
     }
 
-    /// Slots that the configuration asks for and that are missing.
-    mutating func keepPermanentSlots(_ server: ServerFacts, _ c: AgentContext) -> AgentStep? {
-        let members = Set(c.state.dataNodes.map(\.name.slotName))
-        let missing = c.permanentSlots.filter { slot in
-            !members.contains(slot.name) && !server.slots.contains { $0.name == slot.name }
-        }
-        guard !missing.isEmpty, memory.slots.keptAt.map({ c.now.since($0) >= .seconds(10) }) ?? true else { return nil }
-        memory.slots.keptAt = c.now
-        return .act(.keepSlots(missing))
+    /// Drops a slot whose consumer must not go on, and keeps those that the configuration asks for.
+    mutating func keepConsumerSlots(_ server: ServerFacts, _ c: AgentContext) -> AgentStep? {
+        if let name = memory.slots.consumers.takeRefusedSlot(now: c.now) { return .act(.dropCopies([name])) }
+        let due = memory.slots.takePermanentSlots(on: server, c)
+        return due.isEmpty ? nil : .act(.keepSlots(due))
     }
 
     /// Consumers of changes wait for the replicas that could take over, as long as these stream: then none of them is ever behind a

@@ -163,7 +163,7 @@ extension NodeAgent {
         guard memory.backgroundJob == nil, memory.retryAt == nil else { return [] }
         if c.isBehindRequestedWAL(server) { return [.act(.leaveGap)] }
         if let confirmed = memory.slots.takeConfirmed() { return [.act(.advanceSlots(confirmed))] }
-        if let step = slots(c) ?? moveSlots(primary, server, c) ?? keepPermanentSlots(server, c) { return [step] }
+        if let step = slots(c) ?? moveSlots(primary, server, c) ?? keepConsumerSlots(server, c) { return [step] }
         if memory.promotion.takeCheckpoint(token: primary.token) {
             // A rewind needs a checkpoint on the new timeline (AG19); nobody waits for it (D34).
             return [.act(.checkpoint)]

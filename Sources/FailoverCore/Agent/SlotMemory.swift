@@ -38,7 +38,7 @@ struct SlotMemory: Sendable {
     /// What consumers had confirmed to a primary that was stopped for this node.
     private(set) var confirmed: [String: LSN] = [:]
     /// When the configuration's own slots were last looked at.
-    var keptAt: ClockStamp?
+    private var keptAt: ClockStamp?
     /// When a replica tagged `nostream` last dropped its copies.
     var copiesDroppedAt: ClockStamp?
     /// When somebody last streamed through each physical slot of this primary (`synchronized_standby_slots`).
@@ -72,11 +72,24 @@ struct SlotMemory: Sendable {
         if isOwn {
             copies = nil
             observeStreams(server, c.now)
+            consumers.forgetMissing { name in names.contains(name) || !c.permanentSlots.contains { $0.name == name } }
             consumers.observe(primary: server, readAt: c.facts?.begunAt ?? c.now)
         } else {
             consumers = ConsumerWatch()
             servingSince = nil
         }
+    }
+
+    /// The configured slots that are missing, and now and then the logical ones that exist, so that their existence is recorded.
+    mutating func takePermanentSlots(on server: ServerFacts, _ c: AgentContext) -> [PermanentSlot] {
+        let members: Set<String> = Set(c.state.dataNodes.map(\.name.slotName))
+        let wanted: [PermanentSlot] = c.permanentSlots.filter { !members.contains($0.name) }
+        let missing: [PermanentSlot] = wanted.filter { slot in !server.slots.contains { $0.name == slot.name } }
+        let due: [PermanentSlot] = wanted.filter { $0.consumer != nil || missing.contains($0) }
+        guard !due.isEmpty, keptAt.map({ c.now.since($0) >= .seconds(missing.isEmpty ? 60 : 10) }) ?? true else { return [] }
+        keptAt = c.now
+        consumers.noteAttempt(toCreate: missing.filter { $0.consumer != nil }.map(\.name))
+        return due
     }
 
     /// When this node first saw the switchover.

@@ -74,6 +74,39 @@ actor SlotKeeper: ServerComponent {
             try await query("SELECT pg_create_physical_replication_slot(\(name), true) \(missing)", "make slot \"\(slot.name)\"")
             return
         }
+        let (record, created, isPresent): (String, [String], Bool) = try await creationRecord(of: slot.name)
+        if !isPresent {
+            guard !created.contains(slot.name) else {
+                throw BastionError(
+                    .preconditionFailed, "cannot create permanent slot \"\(slot.name)\" again: it was lost",
+                    detail: "its consumer would silently skip the changes since then",
+                    hint: "resynchronize the consumer, and create the slot with pg_create_logical_replication_slot")
+            }
+            try await create(slot, for: consumer, version: version, condition: missing)
+        }
+        // Safety: a replica without this record has no later commit either, so the slot can begin anew there.
+        guard !created.contains(slot.name) else { return }
+        try await query("\(record) \(ServerWorker.literal((created + [slot.name]).joined(separator: ",")))", "record the new slot")
+    }
+
+    /// The logical slots that have existed are a setting of the rewind role, which is replicated and survives `pg_upgrade`.
+    private func creationRecord(of slot: String) async throws(BastionError) -> (statement: String, names: [String], isPresent: Bool) {
+        let setting: String = "pgbastion.created_slots"
+        let row: [String?]? = try await query(
+            """
+            SELECT (SELECT split_part(entry, '=', 2) FROM pg_roles, unnest(rolconfig) entry
+                WHERE rolname = \(ServerWorker.literal(input.rewindUser)) AND starts_with(entry, '\(setting)=')),
+              EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = \(ServerWorker.literal(slot)))
+            """, "look for slot \"\(slot)\""
+        ).rows.first
+        let names: [String] = (row?[0] ?? "").split(separator: ",").map(String.init)
+        return ("ALTER ROLE \(ServerWorker.identifier(input.rewindUser)) SET \(setting) TO", names, row?[1] == "t")
+    }
+
+    private func create(_ slot: PermanentSlot, for consumer: PermanentSlot.Consumer, version: PostgresVersion, condition missing: String)
+        async throws(BastionError)
+    {
+        let name = ServerWorker.literal(slot.name)
         let input = self.input
         let session = SQLSession(label: "slots", database: .exact) {
             var parameters = LocalConnection.parameters(input, timeout: .seconds(60))

@@ -41,7 +41,9 @@ struct FactsQuery: Sendable {
             PREPARE pgbastion_slots AS SELECT slot_name, slot_type = 'physical', active, restart_lsn, wal_status,
               CASE WHEN pg_is_in_recovery() THEN pg_wal_lsn_diff(pg_last_wal_replay_lsn(), restart_lsn)
                 ELSE pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn) END,
-              database, plugin, temporary\(version.syncsSlots ? ", failover" : "")
+              database, plugin, temporary, confirmed_flush_lsn,
+              CASE WHEN slot_type = 'logical' AND active THEN (SELECT substring(query FROM '\(FactsQuery.startPattern)')
+                FROM pg_stat_get_activity(active_pid)) END\(version.syncsSlots ? ", failover" : "")
             FROM pg_replication_slots ORDER BY slot_name
             """
         let executions: String = "EXECUTE pgbastion_server; EXECUTE pgbastion_receiver; EXECUTE pgbastion_replicas; EXECUTE pgbastion_slots"
@@ -63,6 +65,9 @@ struct FactsQuery: Sendable {
         guard let row = tables.first?.rows.first, row.count == serverColumns else { return nil }
         return [row[1], row[14], row[15]]
     }
+
+    /// A WAL sender shows its command as its query.
+    private static let startPattern: String = "(?i)^[[:space:]]*START_REPLICATION.+?LOGICAL[[:space:]]+([0-9a-f]+/[0-9a-f]+)(?![0-9a-f])"
 
     private static let serverColumns: Int = 23
 
@@ -183,7 +188,8 @@ struct FactsQuery: Sendable {
         if row[8] == "t" { slot.isTemporary = true }
         guard !slot.isPhysical else { return slot }
         (slot.database, slot.plugin, slot.isTemporary) = (row[6], row[7], row[8] == "t")
-        if row.count > 9 { slot.isFailover = row[9] == "t" }
+        (slot.confirmedLSN, slot.requestedLSN) = (row[9].flatMap { LSN($0) }, row[10].flatMap { LSN($0) })
+        if row.count > 11 { slot.isFailover = row[11] == "t" }
         return slot
     }
 }

@@ -140,7 +140,8 @@ actor LogicalSlotCopies {
             failure = error
         }
         // PostgreSQL refuses to drop a slot that it synchronizes. Each other one is tried, whatever becomes of the rest.
-        for slot in try await ownSlots(version) where unready.contains(slot.name) && slot.database != nil && !slot.isSynced {
+        let isStandby: Bool = Files.exists(input.standbySignal)
+        for slot in try await ownSlots(version) where unready.contains(slot.name) && slot.database != nil && !(slot.isSynced && isStandby) {
             do { try await drop(slot.name) } catch { failure = failure ?? error }
         }
         if let failure { throw failure }
