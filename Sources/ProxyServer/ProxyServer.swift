@@ -19,12 +19,13 @@ final class ProxyServer: Sendable {
     init(
         settings: ProxySettings, deadline: @escaping @Sendable () -> Bool,
         suspensionTimeout: @escaping @Sendable () -> Duration = { .zero }, roles: @escaping RoleDirectory.Source,
-        slots: @escaping SlotQueue.Source = { $1(nil) }, observer: @escaping @Sendable (ProxyEvent) -> Void
+        slots: @escaping SlotQueue.Source = { $1(nil) }, commits: @escaping CommitMonitor.Source = { $1(.unsupported) },
+        observer: @escaping @Sendable (ProxyEvent) -> Void
     ) {
         board = RouteBoard(settings: settings)
         let surroundings = SessionSurroundings(
-            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), slots: SlotQueue(source: slots), deadline: deadline,
-            suspensionTimeout: suspensionTimeout, observer: observer)
+            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), slots: SlotQueue(source: slots), commits: commits,
+            deadline: deadline, suspensionTimeout: suspensionTimeout, observer: observer)
         loops = (0..<settings.threads).map { _ in LoopSessions(surroundings: surroundings) }
     }
 

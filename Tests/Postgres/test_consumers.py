@@ -22,13 +22,15 @@ from Lab.wire import Session
 class Consumers:
     """A subscription on a server of its own, and a program that writes changes into a file."""
 
-    def __init__(self, cluster, carries):
+    def __init__(self, cluster, carries, is_direct=False):
         self.home, self.programs, self.port = cluster.directory / "consumers", cluster.programs, free_ports()
         nodes, self.run = cluster.nodes, cluster.run
         self.home.mkdir()
         self.file, self.log = self.home / "changes", self.home / "recvlogical.log"
-        ports = ",".join(str(node.writes) for node in nodes)
+        ports = ",".join(str(node.port if is_direct else node.writes) for node in nodes)
         self.source = f"host={','.join(['127.0.0.1'] * len(nodes))} port={ports} dbname=postgres user=postgres connect_timeout=3"
+        if is_direct:
+            self.source += " target_session_attrs=primary"
         self.run("initdb", "-D", self.home / "data", "-U", "postgres", "--auth=trust", "--no-sync", "--locale=C")
         settings = f"-p {self.port} -c listen_addresses= -c unix_socket_directories={self.home} -c wal_retrieve_retry_interval=500ms " \
             "-c dynamic_shared_memory_type=mmap -c fsync=off"
@@ -62,14 +64,14 @@ class Consumers:
 
 
 class Story:
-    def __init__(self, lab, version):
+    def __init__(self, lab, version, is_direct=False):
         self.cluster, self.ledger = lab.cluster(version=version, extra=LONG_LEASE), Ledger("changes")
         first = self.cluster.nodes[0]
         first.initdb("-k", settings="wal_level = logical\n")
         self.cluster.start()
         first.through("CREATE TABLE changes (number int PRIMARY KEY)")
         first.through("CREATE PUBLICATION story FOR TABLE changes")
-        self.consumers = Consumers(self.cluster, carries=version >= 17)
+        self.consumers = Consumers(self.cluster, carries=version >= 17, is_direct=is_direct)
         first.through("SELECT pg_create_logical_replication_slot('changes', 'test_decoding')")
         self.consumers.receive()
         proxies = itertools.cycle(node.proxy for node in self.cluster.nodes)
@@ -135,7 +137,8 @@ class Story:
             raise Failure(f"{failure}: {kept}")
         rows, there = self.consumers.received(), {int(row) for row in self.cluster.primary().column("SELECT number FROM changes")}
         ghosts = set(rows).union(self.consumers.subscribed()).difference(there)
-        return f"{len(wanted)} rows, {len(rows) - len(set(rows))} of them read twice by pg_recvlogical, {len(ghosts)} that the last primary lacks"
+        expect(not ghosts, f"the consumers have rows that the last primary lacks: {sorted(ghosts)[:10]}")
+        return f"{len(wanted)} rows, {len(rows) - len(set(rows))} of them read twice by pg_recvlogical"
 
 
 @loopback
@@ -174,21 +177,69 @@ def recover_quorum(cluster, primary):
     survivor.pgbastion("resume", "--accept-primary", survivor.name, "--yes")
 
 
-@loopback
-@pytest.mark.slots
-@pytest.mark.timeout(600)
-@pytest.mark.parametrize("replace_primary, segments_ahead", [(reboot, 12), (recover_quorum, 2)])
-def test_subscription_ahead_of_the_replicas(lab, replace_primary, segments_ahead):
-    story = Story(lab, version=15)
+def write_ahead_of_the_replicas(story, segments):
+    """Row -1 is on the primary alone, and has been sent to the consumers. Returns that primary."""
     story.have_slots()
     old = story.cluster.primary()
     for sender in old.column("SELECT pid FROM pg_stat_replication WHERE application_name LIKE 'pgb%'"):
         send(int(sender), signal.SIGSTOP)
-    switches = "SELECT pg_logical_emit_message(false, 'test', ''), pg_switch_wal();" * segments_ahead
+    switches = "SELECT pg_logical_emit_message(false, 'test', ''), pg_switch_wal();" * segments
     old.ask(f"SET synchronous_commit = local; {switches} INSERT INTO changes VALUES (-1)")
-    wait("the subscription is ahead of the replicas", 30, lambda: -1 in story.consumers.subscribed())
-    replace_primary(story.cluster, old)
+    end = old.ask("SELECT pg_current_wal_flush_lsn()")
+    wait("both consumers were sent the row", 30, lambda: old.ask(f"SELECT count(*) FROM pg_stat_replication WHERE sent_lsn >= '{end}'") == "2")
+    return old
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("replace_primary, segments_ahead", [(reboot, 20), (recover_quorum, 2)])
+def test_consumers_wait_for_the_replicas(lab, replace_primary, segments_ahead):
+    story = Story(lab, version=15)
+    replace_primary(story.cluster, write_ahead_of_the_replicas(story, segments_ahead))
     story.writer.wait_for_rows(20, timeout=60)
     story.writer.stop()
     expect(-1 not in map(int, story.cluster.primary().column("SELECT number FROM changes")), "the new primary was not behind")
-    wait("the subscription has every acknowledged row", 30, lambda: story.ledger.acknowledged <= set(story.consumers.subscribed()))
+    for read in (story.consumers.subscribed, story.consumers.received):
+        wait("the consumer has every acknowledged row", 30, lambda read=read: story.ledger.acknowledged <= set(read()))
+        expect(-1 not in read(), "a consumer has a row that the new primary lacks")
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(600)
+def test_direct_subscription_beyond_the_fork_is_stopped(lab):
+    story = Story(lab, version=15, is_direct=True)
+    old = write_ahead_of_the_replicas(story, segments=2)
+    wait("the subscription is ahead of the replicas", 30, lambda: -1 in story.consumers.subscribed())
+    reboot(story.cluster, old)
+    log = story.consumers.home / "server.log"
+    wait("the subscription fails", 90, lambda: 'replication slot "story" does not exist' in log.read_text(errors="replace"))
+    story.writer.stop()
+    wait("status says why", 30, lambda: 'slot "story" is dropped' in story.cluster.primary().pgbastion("status", check=False).stdout)
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(600)
+def test_lost_permanent_slot_is_not_created_again(lab):
+    cluster = lab.cluster(extra=LONG_LEASE)
+    cluster.edit("postgresql: {", 'postgresql: {permanent_slots: ["orders:postgres:test_decoding"], ', reload=False)
+    first, count = cluster.nodes[0], "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'orders'"
+    first.initdb("-k", settings="wal_level = logical\n")
+    cluster.start()
+    wait("the slot is created", 30, lambda: first.ask(count) == "1")
+    first.through("CREATE TABLE changes (number int)")
+    # Too young for the replicas to have copied it, unless the start was slow.
+    first.lose_power()
+    wait("another node serves", 60, lambda: cluster.primary() is not first)
+    new = cluster.primary()
+    new.ask("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = 'orders'")
+
+    def is_reported():
+        return 'permanent slot "orders" is lost' in new.pgbastion("status", check=False).stdout
+
+    wait("status reports the slot", 60, is_reported, interval=0.5)
+    expect(new.ask(count) == "0", "the slot was created again")
+    new.ask("SELECT pg_create_logical_replication_slot('orders', 'test_decoding')")
+    wait("status no longer reports the slot", 30, lambda: not is_reported(), interval=0.5)

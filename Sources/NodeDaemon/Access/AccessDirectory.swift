@@ -97,6 +97,17 @@ package final class AccessDirectory: Sendable {
         return grant
     }
 
+    /// - Returns: nil if that node's server could not be asked within 2 s.
+    func readCommits(_ question: CommitQuestion) async -> CommitAnswer? {
+        guard question.server != me else { return await local?.readCommits(question.subject) }
+        guard let member = state.withLock({ $0.update.server(named: question.server)?.endpoint.memberID }) else { return nil }
+        switch await ask(.commits(question.subject), of: member) {
+        case .commits(let answer)?: return answer
+        case .refused(let error)? where error.code == .invalidData: return .unsupported
+        default: return nil
+        }
+    }
+
     var serverNames: [NodeName] { state.withLock { $0.update.servers.map(\.endpoint.name) } }
 
     func note(_ refusal: AccessRefusal, count: Int) { refusals.note(refusal, count: count) }

@@ -85,7 +85,7 @@ package struct DaemonGateway: ClusterGateway {
         switch try PeerCoding.decode(PeerAnswer.self, bytes) {
         case .reply(let reply): return reply
         case .refused(let error): throw error
-        case .secrets, .asked, .serverAccess, .credentials, .slots:
+        case .secrets, .asked, .serverAccess, .credentials, .slots, .commits:
             throw BastionError(.internal, "the Raft leader sent an unexpected response")
         }
     }
@@ -111,7 +111,7 @@ package struct DaemonGateway: ClusterGateway {
         switch try PeerCoding.decode(PeerAnswer.self, bytes) {
         case .asked(let reply): return reply
         case .refused(let error): throw error
-        case .reply, .secrets, .serverAccess, .credentials, .slots: throw NodeReply.mismatch(request)
+        case .reply, .secrets, .serverAccess, .credentials, .slots, .commits: throw NodeReply.mismatch(request)
         }
     }
 

@@ -19,6 +19,8 @@ enum PeerQuestion: Codable, Sendable {
     case credentials(role: String)
     /// Connection slots on the node's server, for the proxy of a member.
     case slots(connecting: Int, reserve: Int)
+    /// For the proxy of a member, too.
+    case commits(CommitQuestion.Subject)
 }
 
 enum PeerAnswer: Codable, Sendable {
@@ -28,5 +30,6 @@ enum PeerAnswer: Codable, Sendable {
     case serverAccess(PublishedAccess)
     case credentials(RoleCredentials)
     case slots(SlotGrant?)
+    case commits(CommitAnswer?)
     case refused(BastionError)
 }

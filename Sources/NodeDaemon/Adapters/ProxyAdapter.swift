@@ -41,6 +41,7 @@ final class ProxyAdapter: Sendable {
             },
             lookUpRole: { await ProxyAdapter.lookUp($0, in: access) },
             grantSlots: { await access.grantSlots($0) },
+            readCommits: { await access.readCommits($0) },
             onEvent: { event, count in
                 metrics.note(event, count: count)
                 switch event {

@@ -84,6 +84,7 @@ struct PeerHandlers: Sendable {
             case .slots(let connecting, let reserve):
                 let (connecting, reserve) = (Int(UInt16(clamping: connecting)), Int(UInt16(clamping: reserve)))
                 answer = .slots(await peers.postgres?.access.grantSlots(to: hello.memberID, connecting: connecting, reserve: reserve))
+            case .commits(let subject): answer = .commits(await peers.postgres?.access.readCommits(subject))
             }
         } catch {
             answer = .refused(error)

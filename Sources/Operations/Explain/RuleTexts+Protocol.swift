@@ -161,6 +161,8 @@ extension RuleTable {
         PX15 an idle session moves to the new primary only if its new session compares equal, or it ends
         PX16 sessions outlive a restart of the daemon, and the lease deadline still applies to them
         PX17 new sessions wait in a bounded queue for a connection slot, and leave a reserve for rewinds and clones
+        PX18 a commit whose wait for the replicas was cancelled is reported as a success only if they have it
+        PX19 a logical consumer receives only changes that the synchronous replicas have
         VI1 the virtual IP is held only under a lease
         VI2 the kernel removes the virtual IP unless the daemon renews it
         VI3 the virtual IP is probed before assignment and announced afterwards

@@ -77,6 +77,9 @@ package final class ServerAccessControl: Sendable {
         return slots.withLock { $0.grant(to: proxy, connecting: connecting, free: free, reserve: reserve, now: began.duration(to: .now)) }
     }
 
+    /// - Returns: nil if the server did not answer within 2 s.
+    package func readCommits(_ subject: CommitQuestion.Subject) async -> CommitAnswer? { await reader.commits(subject) }
+
     /// Takes rotated passwords over. On the primary it also changes the roles.
     package func adopt(rotated: PostgresSecrets) async throws(BastionError) { try await worker.adopt(rotated: rotated) }
 

@@ -2,7 +2,7 @@ import AccessRules
 import ClusterModel
 import Synchronization
 
-/// Looks up roles and free connection slots for the proxies, on a connection of its own that no action or health check waits for.
+/// Looks up roles, free connection slots and commits for the proxies, on a connection that no action or health check waits for.
 final class CredentialReader: Sendable {
     private static let timeout: Duration = .seconds(2)
     /// Limit: lookups that wait for the connection.
@@ -28,7 +28,22 @@ final class CredentialReader: Sendable {
     private let waiting: Atomic<Int> = Atomic(0)
 
     init(input: PostgresSettingsInput) {
-        session = SQLSession(label: "credentials") { LocalConnection.parameters(input, timeout: CredentialReader.timeout) }
+        session = SQLSession(label: "credentials") {
+            LocalConnection.parameters(input, timeout: CredentialReader.timeout, inheriting: "client_min_messages")
+        }
+    }
+
+    /// - Returns: nil if the server did not answer within 2 s.
+    func commits(_ subject: CommitQuestion.Subject) async -> CommitAnswer? {
+        defer { waiting.subtract(1, ordering: .relaxed) }
+        guard waiting.add(1, ordering: .relaxed).newValue <= CredentialReader.maximumWaiting else { return nil }
+        do {
+            let tables: [SQLTable] = try await session.run(
+                CommitQuery.batch(for: subject), preparation: CommitQuery.preparation, by: .after(Self.timeout))
+            return CommitQuery.read(tables, for: subject)
+        } catch {
+            return error.kind == .notConnected ? .notServing : nil
+        }
     }
 
     /// - Returns: nil if the server did not answer within 2 s.

@@ -2,9 +2,14 @@ import ClusterModel
 
 /// How we connect to our own server: over its unix socket, as superuser by peer authentication (AG23).
 enum LocalConnection {
-    /// - Parameter timeout: Of each statement; nil: none, the caller's deadline counts.
-    static func parameters(_ input: PostgresSettingsInput, timeout: Duration? = nil) -> [String: String] {
+    /// - Parameters:
+    ///   - timeout: Of each statement; nil: none, the caller's deadline counts.
+    ///   - inherited: A setting that keeps the server's value.
+    static func parameters(_ input: PostgresSettingsInput, timeout: Duration? = nil, inheriting inherited: String? = nil) -> [String:
+        String]
+    {
         var options = DataDirectory.version(input.dataDirectory)?.superuserOptions ?? [:]
+        if let inherited { options[inherited] = nil }
         if let timeout { options["statement_timeout"] = "\(timeout.inMilliseconds)" }
         return [
             // A server that we did not start has its socket where its own configuration says.

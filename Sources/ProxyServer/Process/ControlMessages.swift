@@ -19,6 +19,7 @@ enum ProxyOrder: Sendable, Codable {
     case access([NodeName: ServerAccess])
     case role(id: Int, RoleCredentials?)
     case slots(id: Int, SlotGrant?)
+    case commits(id: Int, CommitAnswer?)
     case askActivity(id: Int, includesClients: Bool)
     /// Answered with an `activity` that has only `tally`.
     case askTally(id: Int, SessionTally.Question)
@@ -37,6 +38,7 @@ enum ProxyNews: Sendable, Codable {
     case events([ProxyEvent: Int])
     case askRole(id: Int, RoleQuestion)
     case askSlots(id: Int, SlotQuestion)
+    case askCommits(id: Int, CommitQuestion)
     case activity(id: Int, ProxyActivity)
 }
 

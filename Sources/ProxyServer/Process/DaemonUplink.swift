@@ -13,6 +13,7 @@ final class DaemonUplink: Sendable {
         var isFlushScheduled: Bool = false
         var questions: [Int: (question: RoleQuestion, answer: @Sendable (RoleCredentials?) -> Void)] = [:]
         var slotQuestions: [Int: @Sendable (SlotGrant?) -> Void] = [:]
+        var commitQuestions: [Int: @Sendable (CommitAnswer?) -> Void] = [:]
         var lastQuestionID: Int = 0
     }
 
@@ -23,6 +24,8 @@ final class DaemonUplink: Sendable {
     private static let questionTimeout: DispatchTimeInterval = .seconds(10)
     /// Limit: new sessions wait for the answer.
     private static let slotTimeout: DispatchTimeInterval = .seconds(1)
+    /// Limit: a question about commits is asked again after this time.
+    private static let commitTimeout: DispatchTimeInterval = .seconds(3)
 
     private let state: Mutex<State> = Mutex(State())
 
@@ -78,6 +81,20 @@ final class DaemonUplink: Sendable {
     }
 
     func answerSlots(id: Int, with grant: SlotGrant?) { state.withLock { $0.slotQuestions.removeValue(forKey: id) }?(grant) }
+
+    func askCommits(_ question: CommitQuestion, answer: @escaping @Sendable (CommitAnswer?) -> Void) {
+        let id: Int? = state.withLock { state in
+            guard let channel = state.channel else { return nil }
+            state.lastQuestionID += 1
+            state.commitQuestions[state.lastQuestionID] = answer
+            channel.send(.askCommits(id: state.lastQuestionID, question))
+            return state.lastQuestionID
+        }
+        guard let id else { return answer(nil) }
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.commitTimeout) { self.answerCommits(id: id, with: nil) }
+    }
+
+    func answerCommits(id: Int, with answer: CommitAnswer?) { state.withLock { $0.commitQuestions.removeValue(forKey: id) }?(answer) }
 
     func answer(id: Int, with credentials: RoleCredentials?) {
         state.withLock { $0.questions.removeValue(forKey: id) }?.answer(credentials)

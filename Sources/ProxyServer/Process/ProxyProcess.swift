@@ -127,6 +127,7 @@ package final class ProxyProcess {
             server?.setAccess(servers)
         case .role(let id, let credentials): uplink.answer(id: id, with: credentials)
         case .slots(let id, let grant): uplink.answerSlots(id: id, with: grant)
+        case .commits(let id, let answer): uplink.answerCommits(id: id, with: answer)
         case .askTally(let id, let question):
             server?.tally(question) { [daemon, uplink] tally in
                 uplink.flush()
@@ -149,7 +150,7 @@ package final class ProxyProcess {
         }
         server = ProxyServer(
             settings: settings, deadline: isBeforeDeadline, suspensionTimeout: { [gate] in gate.suspensionTimeout }, roles: uplink.ask,
-            slots: uplink.askSlots, observer: uplink.note)
+            slots: uplink.askSlots, commits: uplink.askCommits, observer: uplink.note)
         configure(settings)
     }
 

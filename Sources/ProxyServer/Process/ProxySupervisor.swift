@@ -15,15 +15,18 @@ package final class ProxySupervisor: @unchecked Sendable {
         package var spawn: @Sendable (_ socketPath: String) -> Void
         package var lookUpRole: @Sendable (RoleQuestion) async -> RoleCredentials?
         package var grantSlots: @Sendable (SlotQuestion) async -> SlotGrant?
+        package var readCommits: @Sendable (CommitQuestion) async -> CommitAnswer?
         package var onEvent: @Sendable (ProxyEvent, _ count: Int) -> Void
         package var onProblem: @Sendable (BastionError) -> Void
 
         package init(
             spawn: @escaping @Sendable (String) -> Void, lookUpRole: @escaping @Sendable (RoleQuestion) async -> RoleCredentials?,
-            grantSlots: @escaping @Sendable (SlotQuestion) async -> SlotGrant?, onEvent: @escaping @Sendable (ProxyEvent, Int) -> Void,
+            grantSlots: @escaping @Sendable (SlotQuestion) async -> SlotGrant?,
+            readCommits: @escaping @Sendable (CommitQuestion) async -> CommitAnswer?,
+            onEvent: @escaping @Sendable (ProxyEvent, Int) -> Void,
             onProblem: @escaping @Sendable (BastionError) -> Void
         ) {
-            self.grantSlots = grantSlots
+            (self.grantSlots, self.readCommits) = (grantSlots, readCommits)
             (self.spawn, self.lookUpRole, self.onEvent, self.onProblem) = (spawn, lookUpRole, onEvent, onProblem)
         }
     }
@@ -122,6 +125,8 @@ package final class ProxySupervisor: @unchecked Sendable {
             Task { [services] in link.channel.send(.role(id: id, await services.lookUpRole(question))) }
         case .askSlots(let id, let question):
             Task { [services] in link.channel.send(.slots(id: id, await services.grantSlots(question))) }
+        case .askCommits(let id, let question):
+            Task { [services] in link.channel.send(.commits(id: id, await services.readCommits(question))) }
         case .events(let events):
             for (event, count) in events {
                 guard case .reached(let stage) = event else {

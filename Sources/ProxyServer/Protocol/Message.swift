@@ -9,6 +9,7 @@ struct Message {
         static let authentication: UInt8 = UInt8(ascii: "R")
         static let keyData: UInt8 = UInt8(ascii: "K")
         static let ready: UInt8 = UInt8(ascii: "Z")
+        static let commandComplete: UInt8 = UInt8(ascii: "C")
         static let error: UInt8 = UInt8(ascii: "E")
         static let notification: UInt8 = UInt8(ascii: "A")
         static let notice: UInt8 = UInt8(ascii: "N")
@@ -80,6 +81,13 @@ struct Message {
         guard let kind = bytes.readInteger(as: UInt8.self), let length = bytes.readInteger(as: UInt32.self) else { return .incomplete }
         guard length >= 4, Int(length) < limit else { return .invalidLength }
         return bytes.readSlice(length: Int(length) - 4).map { .complete(Message(kind: kind, body: $0)) } ?? .incomplete
+    }
+
+    /// Whether `bytes` begin with the error of a server that shuts down.
+    static func isShutdown(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        guard bytes.first == Backend.error, case .complete(let error) = parse(ByteBuffer(bytes: bytes), limit: bytes.count)
+        else { return false }
+        return error.errorField("C") == ProxyRefusal.SQLState.adminShutdown.rawValue
     }
 
     var encodedLength: Int { body.readableBytes + 5 }

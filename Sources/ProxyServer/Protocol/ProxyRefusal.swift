@@ -48,6 +48,9 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
             state: .connectionFailure, message: "the connection to server \"\(node)\" was lost",
             hint: "Reconnect; a statement without a response may or may not have been executed.")
     }
+    static let notReplicated: ProxyRefusal = ProxyRefusal(
+        state: .outcomeUnknown, message: "terminating connection: the synchronous replicas have not confirmed the transaction",
+        hint: "It may be committed on the primary, and lost in a failover. Check the outcome before repeating it.")
     static func unreachable(_ node: String) -> ProxyRefusal {
         ProxyRefusal(
             state: .cannotConnectNow, message: "could not connect to server \"\(node)\"",

@@ -1,11 +1,18 @@
 /// What the proxy knows of a logged-in session from the messages that pass.
 struct RelayState {
+    /// Where the bytes end that the client has got.
+    enum Withheld { case atBoundary, insideMessage }
+
     /// TLS or GSSAPI encryption passes through, so no message can be seen.
     let isOpaque: Bool
     private(set) var clientSaidGoodbye: Bool = false
     /// ReadyForQuery messages so far.
     private(set) var answerCount: Int = 0
+    private(set) var level: MessageLevelWatch = MessageLevelWatch()
+    /// Set while the client has not got all of the server's bytes that were noted (PX18).
+    var withheld: Withheld?
 
+    private var commits: CommitWatch = CommitWatch()
     private var client: MessageWalk = MessageWalk()
     private var server: MessageWalk = MessageWalk()
     /// Type of the server's last message that belongs to an answer.
@@ -20,21 +27,28 @@ struct RelayState {
     init(isOpaque: Bool = false) { self.isOpaque = isOpaque }
 
     /// An ErrorResponse may follow: no statement's answer has begun.
-    var mayExplain: Bool { !isOpaque && !server.isInside && lastAnswer == Message.Backend.ready }
+    var mayExplain: Bool { withheld.map { $0 == .atBoundary } ?? (!isOpaque && !server.isInside && lastAnswer == Message.Backend.ready) }
+    var isAnswerAtBoundary: Bool { !server.isInside }
     /// The server may be at work for the client, so nobody but the server knows what became of the statement.
-    var isInFlight: Bool { unanswered > 0 || hasOpenRequest }
+    var isInFlight: Bool { unanswered > 0 || hasOpenRequest || withheld != nil }
     /// Every statement is answered, and no transaction is open.
     var isIdle: Bool { !isOpaque && !isInFlight && !isInTransaction && !client.isInside && !server.isInside }
 
     mutating func noteServerBytes(_ bytes: UnsafeRawBufferPointer, statements: StatementWatcher? = nil) {
-        guard !isOpaque else { return }
+        guard !isOpaque, let base = bytes.baseAddress else { return }
         var walk: MessageWalk = server
         walk.pass(bytes) { kind, body, isLast in
-            if kind != Message.Backend.dataRow { statements?.noteAnswer(kind: kind, piece: body, isLast: isLast) }
+            if kind != Message.Backend.dataRow {
+                statements?.noteAnswer(kind: kind, piece: body, isLast: isLast)
+                commits.note(kind: kind, piece: body, isLast: isLast, offset: base.distance(to: body.baseAddress ?? base))
+            }
             if isLast { noteAnswer(kind, lastByte: body.last) }
         }
         server = walk
     }
+
+    /// Call it after each `noteServerBytes`.
+    mutating func takeFindings() -> CommitWatch.Findings { commits.takeFindings(isInTransaction: isInTransaction) }
 
     private mutating func noteAnswer(_ kind: UInt8, lastByte: UInt8?) {
         switch kind {
@@ -60,6 +74,7 @@ struct RelayState {
         var walk: MessageWalk = client
         walk.pass(bytes) { kind, body, isLast in
             statements?.noteRequest(kind: kind, piece: body, isLast: isLast)
+            if kind != Message.Frontend.copyData { level.note(piece: body, isLast: isLast, isText: kind != Message.Frontend.bind) }
             if isLast { noteRequest(kind) }
         }
         client = walk

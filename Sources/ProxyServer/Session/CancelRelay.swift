@@ -16,6 +16,7 @@ enum CancelRelay {
     }
 
     static func sendToServers(key: [UInt8], port: PortType, host: LoopSessions, then: @escaping () -> Void) {
+        host.surroundings.cancels.note(key: key)
         let request: ByteBuffer = StartupPacket.encode(code: StartupPacket.cancelCode, body: host.board.currentCancelKey(for: key))
         let backends: [RoutingTable.Backend] = host.board.serversToCancel(port)
         var remaining: Int = backends.count

@@ -8,6 +8,8 @@ struct SessionSurroundings: Sendable {
     let roles: RoleDirectory
     let resolver: Resolver
     let slots: SlotQueue
+    let commits: CommitMonitor.Source
+    let cancels: CancelLog = CancelLog()
     let settingNames: KnownSettingNames = KnownSettingNames()
     /// PX9: whether this node's primary may still be heard.
     let deadline: @Sendable () -> Bool
@@ -30,6 +32,7 @@ final class LoopSessions: @unchecked Sendable {
     var serverTimeouts: ServerTimeouts = ServerTimeouts()
     var surveys: SurveyCache = SurveyCache()
     private(set) lazy var census: SessionCensus = SessionCensus(host: self)
+    private(set) lazy var commits: CommitMonitor = CommitMonitor(host: self)
 
     private var sessions: [ObjectIdentifier: Session] = [:]
     private var liveness: LoopTimer?

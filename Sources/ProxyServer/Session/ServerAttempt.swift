@@ -193,6 +193,7 @@ final class ServerAttempt {
             onReady: { [self] result in
                 login = nil
                 session.cancelKeys = (result.cancelKey, result.cancelKey)
+                session.gate = CommitGate(session: session, startup: startup)
                 session.hasUnrepeatableLogin = moves && !result.saved.isRepeatable
                 if moves, result.saved.isRepeatable {
                     let identity: SuccessorLogin.Identity = .init(

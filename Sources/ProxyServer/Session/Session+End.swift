@@ -87,7 +87,7 @@ extension Session {
     }
 
     func serverClosedInput() {
-        guard phase == .relaying, let server else { return }
+        guard phase == .relaying, let server, gate?.takesEndOfInput() != true else { return }
         // The server closed without a word although the client did not end the session.
         let endedUnasked: Bool = relay.mayExplain && !relay.clientSaidGoodbye && !client.hasInputEnded
         if endedUnasked || server.isBroken || client.hasInputEnded || relay.clientSaidGoodbye || client.sink == nil {

@@ -47,6 +47,7 @@ extension Session {
             return judgeRelay()
         }
         guard let server else { return }
+        let isFirst: Bool = !relay.isInFlight
         if let statements = move?.statements {
             let before: RelayState = relay
             relay.noteClientBytes(bytes, statements: statements)
@@ -57,6 +58,7 @@ extension Session {
         } else {
             relay.noteClientBytes(bytes)
         }
+        gate?.noteRequest(isFirst: isFirst)
         server.write(bytes)
         if server.hasBacklog { client.isThrottled = true }
     }
@@ -77,20 +79,13 @@ extension Session {
 
     private func serverRead(_ bytes: UnsafeRawBufferPointer) {
         guard mayHearServer() else { return holdUntilLease(bytes) }
-        if let passage, relay.mayExplain, !relay.isInFlight, Self.isShutdown(bytes), let refusal = passage.refusal {
+        if let passage, relay.mayExplain, !relay.isInFlight, Message.isShutdown(bytes), let refusal = passage.refusal {
             return cut(.epoch, refusal)
         }
-        relay.noteServerBytes(bytes, statements: move?.statements)
-        client.write(bytes)
+        if let gate { gate.pass(bytes) } else { client.write(bytes) }
         if let doubt = move?.statements.doubt, relay.mayExplain, !relay.isInFlight { return cut(doubt: doubt) }
         if client.hasBacklog { server?.isThrottled = true }
         if actsWhenIdle, relay.isIdle { judgeRelay() }
-    }
-
-    private static func isShutdown(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        guard bytes.first == Message.Backend.error, case .complete(let error) = Message.parse(ByteBuffer(bytes: bytes), limit: bytes.count)
-        else { return false }
-        return error.errorField("C") == ProxyRefusal.SQLState.adminShutdown.rawValue
     }
 
     /// PX9: what a frozen machine still holds after its lease is never heard.

@@ -30,6 +30,8 @@ final class Session {
     var timer: LoopTimer?
 
     var relay = RelayState()
+    /// nil before the login has succeeded, and if the session is opaque.
+    var gate: CommitGate?
     /// PX3: the client is not passed on until the switchover ends.
     var isPaused: Bool = false
     /// Of the table that this session was judged by last.

@@ -17,7 +17,7 @@ struct ProxyFixture: Sendable {
 
     static func run(
         servers count: Int = 2, encryptionAnswer: String = "N", roles: [String: RoleCredentials] = [:],
-        suspensionTimeout: Duration = .zero,
+        suspensionTimeout: Duration = .zero, commits: @escaping CommitMonitor.Source = { $1(.unsupported) },
         settings change: (inout ProxySettings) -> Void = { _ in },
         _ body: @Sendable (ProxyFixture) async throws -> Void
     ) async throws {
@@ -40,7 +40,7 @@ struct ProxyFixture: Sendable {
         }
         let proxy = ProxyServer(
             settings: settings, deadline: isBeforeDeadline, suspensionTimeout: { suspensionTimeout },
-            roles: { question, answer in answer(roles[question.role]) },
+            roles: { question, answer in answer(roles[question.role]) }, commits: commits,
             observer: { event in events.update { $0.append(event) } })
         try proxy.configure(settings)
         proxy.listen(on: try Listener.open(settings))

@@ -1,0 +1,190 @@
+import ClusterModel
+import NIOCore
+
+/// Stands between a primary and its client, who hears of no commit that the synchronous replicas lack (PX18, PX19).
+///
+/// PostgreSQL answers a commit whose wait was cancelled like any other, after a warning. That warning ends the session. Where it may be
+/// hidden, and for all that a logical consumer is sent, the bytes are held until the replicas have the WAL that the server had flushed
+/// when they arrived (decision 0073).
+final class CommitGate {
+    /// Limit: the server is not read while so much is held.
+    private static let heldLimit: Int = 4 << 20
+    /// In a session without warnings, a query that took this long may have written and waited.
+    private static let slowQuery: Duration = .milliseconds(20)
+    /// Limit: how long bytes are held without progress: after a cancel request, for a consumer, and otherwise.
+    private static let patience: (cancelled: Duration, stream: Duration, other: Duration) = (.seconds(1), .seconds(30), .seconds(5))
+    /// Limit: between two questions; a stream would otherwise ask without a pause.
+    private static let pause: (stream: Duration, longest: Duration) = (.milliseconds(10), .milliseconds(100))
+
+    /// A number of held bytes, and whether a message ends there.
+    private typealias Extent = (count: Int, isBoundary: Bool)
+
+    private unowned let session: Session
+    private let monitor: CommitMonitor
+    private let cancels: CancelLog
+    private let isStream: Bool
+    private var isQuietByDefault: Bool = false
+    private var isSurveyed: Bool = false
+
+    // Of the requests since the session last had none in flight.
+    private var cancelCount: Int = 0
+    private var surveys: Int = 0
+    private var wasSeenWaiting: Bool = false
+    /// Only in a session that may be without warnings.
+    private var startedAt: ContinuousClock.Instant?
+
+    private var held: ByteBuffer = ByteBuffer()
+    /// The first held bytes may leave when the replicas have this position.
+    private var mark: (extent: Extent, position: LSN)?
+    private var deadline: LoopTimer?
+    private var delay: Duration = .zero
+
+    init(session: Session, startup: StartupMessage) {
+        self.session = session
+        monitor = session.host.commits
+        cancels = session.host.surroundings.cancels
+        isStream = startup.replication == .logical
+        isQuietByDefault = startup.mayHideWarnings
+        note(waiting: [])
+        monitor.scheduleSurvey(isUrgent: true)
+    }
+
+    /// nil for a session on a replica.
+    var primary: NodeName? { session.phase == .relaying && session.target?.asPrimary == true ? session.target?.backend.node : nil }
+
+    private var isQuiet: Bool { isQuietByDefault || session.relay.level.mayHideWarnings }
+    private var wasCancelled: Bool { cancels.mayContain(key: session.cancelKeys.original, since: cancelCount) }
+
+    // MARK: Evidence
+
+    /// Call it after the relay has noted the client's bytes.
+    func noteRequest(isFirst: Bool) {
+        if isFirst { (cancelCount, surveys, wasSeenWaiting, startedAt) = (cancels.count, 0, false, nil) }
+        if startedAt == nil, isQuiet { startedAt = .now }
+        monitor.scheduleSurvey()
+    }
+
+    /// Asked at each survey. A statement is looked at from its second one on, and less often when it has run for a second.
+    func takeSurveyWish() -> Bool {
+        if session.relay.isInFlight { surveys += 1 } else { surveys = 0 }
+        return !exchange(&isSurveyed, with: true) || (surveys > 1 && (surveys <= 5 || surveys % 5 == 0))
+    }
+
+    /// - Parameter processes: Those that the server shows as waiting for the replicas.
+    func note(waiting processes: Set<Int>) {
+        let process: Int = session.cancelKeys.current.prefix(4).reduce(0) { $0 << 8 | Int($1) }
+        if surveys > 1, processes.contains(process) { wasSeenWaiting = true }
+        guard let startup = session.startup, monitor.quiet.contains(where: { $0.contains(role: startup.user, database: startup.database) })
+        else { return }
+        isQuietByDefault = true
+        startedAt = startedAt ?? .now
+    }
+
+    private func isInDoubt(_ findings: CommitWatch.Findings) -> Bool {
+        guard findings.mayCommit else { return false }
+        if wasSeenWaiting || wasCancelled { return true }
+        return startedAt.map { findings.hasWritten || $0.duration(to: .now) >= Self.slowQuery } ?? false
+    }
+
+    // MARK: The server's bytes
+
+    /// Passes them on, holds them, or ends the session.
+    func pass(_ bytes: UnsafeRawBufferPointer) {
+        let wasAtBoundary: Bool = session.relay.isAnswerAtBoundary
+        session.relay.noteServerBytes(bytes, statements: session.move?.statements)
+        let findings: CommitWatch.Findings = session.relay.takeFindings()
+        if let end = findings.warningEnd {
+            guard held.readableBytes == 0 else { return giveUp() }
+            // In the extended protocol, CommandComplete precedes the commit. A client may believe it before ReadyForQuery.
+            let start: Int = findings.successStart.flatMap { (0..<end).contains($0) ? $0 : nil } ?? end
+            write(bytes, upTo: start)
+            session.relay.withheld = .atBoundary
+            return giveUp()
+        }
+        guard held.readableBytes == 0 else { return hold(bytes) }
+        guard isStream || isInDoubt(findings), primary != nil, !bytes.isEmpty else { return session.client.write(bytes) }
+        let start: Int = isStream ? 0 : findings.successStart ?? 0
+        write(bytes, upTo: start)
+        session.relay.withheld = start > 0 || (start == 0 && wasAtBoundary) ? .atBoundary : .insideMessage
+        hold(UnsafeRawBufferPointer(rebasing: bytes[max(0, start)...]))
+        restartDeadline()
+        scheduleQuestion()
+    }
+
+    /// - Returns: Whether the end of the server's input is dealt with here, now or when nothing is held any more.
+    func takesEndOfInput() -> Bool {
+        guard held.readableBytes == 0 else { return true }
+        // A wait that is terminated ends without a word if warnings are hidden.
+        guard isQuiet || wasSeenWaiting, primary != nil, session.relay.isInFlight, session.relay.mayExplain else { return false }
+        session.finish(with: .notReplicated, patiently: true)
+        return true
+    }
+
+    private func write(_ bytes: UnsafeRawBufferPointer, upTo end: Int) {
+        if end > 0 { session.client.write(UnsafeRawBufferPointer(rebasing: bytes[..<end])) }
+    }
+
+    private func hold(_ bytes: UnsafeRawBufferPointer) {
+        held.writeBytes(bytes)
+        if held.readableBytes >= Self.heldLimit { session.server?.isThrottled = true }
+    }
+
+    private func giveUp() { session.cut(.serverLost, .notReplicated) }
+
+    // MARK: Waiting for the replicas
+
+    private func restartDeadline() {
+        deadline?.cancel()
+        delay = isStream ? Self.pause.stream : .zero
+        let limit: Duration = isStream ? Self.patience.stream : wasCancelled ? Self.patience.cancelled : Self.patience.other
+        deadline = session.host.loop.schedule(after: limit) { [session] in session.gate?.giveUp() }
+    }
+
+    /// The closures keep the session alive, which this object does not.
+    private func scheduleQuestion() {
+        session.host.loop.schedule(after: delay) { [self, session] in
+            guard let primary else { return stopDeadline() }
+            let extent: Extent = (held.readableBytes, session.relay.isAnswerAtBoundary)
+            monitor.ask(CommitQuestion(server: primary, subject: .positions)) { answer in
+                if session.phase == .relaying { self.judge(answer, askedFor: extent) } else { self.stopDeadline() }
+            }
+        }
+        delay = min(Self.pause.longest, delay * 2 + .milliseconds(1))
+    }
+
+    private func stopDeadline() { deadline.take()?.cancel() }
+
+    private func judge(_ answer: CommitAnswer?, askedFor extent: Extent) {
+        switch answer {
+        case .positions(let flushed, let replicated)?:
+            if replicated >= flushed {
+                release(extent)
+            } else if let reached = mark, replicated >= reached.position {
+                release(reached.extent)
+                if extent.count > reached.extent.count { mark = ((extent.count - reached.extent.count, extent.isBoundary), flushed) }
+            } else if mark == nil {
+                mark = (extent, flushed)
+            }
+        case .unsupported?: release(extent)
+        case .notServing?:
+            // A server does not stop before its consumers have confirmed everything. In a switchover the target gets all WAL, too.
+            guard isStream, session.board.switchoverStage?.isDrained == true else { return giveUp() }
+            release(extent)
+        case .sessions?, nil: break
+        }
+        guard held.readableBytes == 0 else { return scheduleQuestion() }
+        stopDeadline()
+        session.relay.withheld = nil
+        if session.server?.hasInputEnded == true, session.leaseAwaitedSince == nil { return session.serverClosedInput() }
+        if session.actsWhenIdle, session.relay.isIdle { session.judgeRelay() }
+    }
+
+    private func release(_ extent: Extent) {
+        session.client.write(held.readSlice(length: extent.count) ?? ByteBuffer())
+        if held.readableBytes == 0 { held = ByteBuffer() } else { held.discardReadBytes() }
+        mark = nil
+        session.relay.withheld = extent.isBoundary ? .atBoundary : .insideMessage
+        session.server?.isThrottled = session.client.hasBacklog || held.readableBytes >= Self.heldLimit
+        restartDeadline()
+    }
+}
