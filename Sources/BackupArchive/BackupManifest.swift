@@ -135,9 +135,12 @@ package struct BackupManifest: Codable, Sendable, Hashable {
         @Nullable package var systemIdentifier: String?
         @Nullable package var primary: String?
         @Nullable package var timeline: Int64?
+        /// How far the primary had archived its WAL; absent if that was not known.
+        package var archivedLSN: String?
         enum CodingKeys: String, CodingKey {
             case primary, timeline
             case systemIdentifier = "system_identifier"
+            case archivedLSN = "archived_lsn"
         }
         package init(systemIdentifier: String?, primary: String?, timeline: Int64?) {
             self.systemIdentifier = systemIdentifier

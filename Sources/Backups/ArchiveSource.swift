@@ -76,6 +76,7 @@ package struct ArchiveSource {
                 timeline: state.primary.map { Int64($0.timeline.rawValue) }),
             state: archived.bytes, membership: try membership(), facts: try facts(),
             runs: try CanonicalJSON.encode(Array((archived.state.runs ?? []).suffix(100))))
+        contents.postgres.archivedLSN = nodes.first { $0.name == state.primary?.node }?.archive?.archivedEnd?.description
         contents.series = request.series
         contents.labels = request.labels
         if request.previousClusterID == cluster.id.description { contents.previousID = request.previousID }

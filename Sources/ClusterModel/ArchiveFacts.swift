@@ -23,6 +23,8 @@ package struct ArchiveFacts: Sendable, Codable, Hashable {
     package var dataBackup: DataBackupFacts?
     /// On the primary: `ArchiveProgress.problem`.
     package var gap: String?
+    /// On the primary: the WAL before this position has been archived, apart from `gap`.
+    package var archivedEnd: LSN?
     /// On a replica whose pgBackRest is missing, or does not find the backups that the primary's does; nil otherwise.
     package var lacksRepository: Bool?
 

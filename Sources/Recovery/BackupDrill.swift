@@ -59,7 +59,7 @@ package struct BackupDrill {
         of source: RestoreSource, _ own: NodeConfiguration?, into directory: String
     ) async throws(BastionError) -> (postgres: BackupDrillOutput.Postgres, failures: [String]) {
         let configuration = if let own, own.kind == .data { own } else { try archivedConfiguration(source) }
-        guard let recovery = try DataRecovery(configuration, state: source.state, options: input) else {
+        guard let recovery = try DataRecovery(configuration, state: source.state, recorded: source.manifest.postgres, options: input) else {
             throw DataSource.noMethod("or set postgresql.clone.methods")
         }
         let query = input.query ?? BackupDrillInput.defaultQuery

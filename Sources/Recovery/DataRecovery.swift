@@ -1,3 +1,4 @@
+import BackupArchive
 import ClusterModel
 import ConfigFiles
 import FailoverCore
@@ -16,7 +17,9 @@ package struct DataRecovery: Sendable {
     private let restore: DataRestore
 
     /// nil on a witness, and if no method is known.
-    package init?(_ configuration: NodeConfiguration, state: ClusterState, options: some DataRestoreOptions) throws(BastionError) {
+    package init?(
+        _ configuration: NodeConfiguration, state: ClusterState, recorded: BackupManifest.Postgres, options: some DataRestoreOptions
+    ) throws(BastionError) {
         guard let postgresql = configuration.postgresql, let directory = postgresql.dataDirectory else { return nil }
         let settings = state.postgresParameters?.values ?? [:]
         let source = DataSource(postgresql: postgresql, clusterName: configuration.cluster.name, settings: settings)
@@ -32,11 +35,15 @@ package struct DataRecovery: Sendable {
         restore.expectedSystemIdentifier = state.systemIdentifier
         restore.fallbackRestoreCommand = settings["restore_command"]
         restore.servedTimelines = state.timelines.served
+        if let lsn = recorded.archivedLSN.flatMap({ LSN($0) }), let timeline = recorded.timeline.flatMap({ UInt32(exactly: $0) }) {
+            restore.archivedEnd = WALPosition(timeline: TimelineID(timeline), lsn: lsn)
+        }
         (self.plan, self.dataDirectory, self.configuration, self.restore) = (plan, directory, configuration, restore)
     }
 
     /// What `restore --bootstrap` does about the data; nil: nothing. An option that cannot be honoured is refused, never ignored.
-    static func planned(for node: RestoredNode, state: ClusterState, input: RestoreInput) throws(BastionError) -> DataRecovery? {
+    static func planned(for node: RestoredNode, source: RestoreSource, input: RestoreInput) throws(BastionError) -> DataRecovery? {
+        let state: ClusterState = source.state
         guard input.noData != true else {
             if input.selectsData { throw BastionError(.usage, "--no-data excludes --method, --data-backup and the --target options") }
             return nil
@@ -56,7 +63,9 @@ package struct DataRecovery: Sendable {
                 .preconditionFailed, "target_unclear", "postgresql.bootstrap.recovery_target may be left over from an earlier recovery",
                 hint: "add `--target latest` to recover everything, or `--target '\(bootstrap.target.text)'`")
         }
-        if let recovery = try DataRecovery(configuration, state: state, options: input) { return recovery }
+        if let recovery = try DataRecovery(configuration, state: state, recorded: source.manifest.postgres, options: input) {
+            return recovery
+        }
         if let key = node.redactedKeys.first(where: { $0.contains(".method") }) {
             throw DataSource.noMethod("or, as \(key) lost a secret: restore with --no-data, complete the file, and restore again")
         }

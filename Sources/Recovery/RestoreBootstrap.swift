@@ -69,7 +69,7 @@ package struct RestoreBootstrap: Sendable {
         try site.requireStopped()
         try DirectorySwap.refuseUnfinished(site.directory)
         try checkNames()
-        let data = try DataRecovery.planned(for: node, state: source.state, input: input)
+        let data = try DataRecovery.planned(for: node, source: source, input: input)
         // The full probe waits for machines that are off, so it runs while the data is restored.
         let answers = data == nil ? await members.probe() : await members.probeBriefly()
         if !input.ignoresMembers { try members.requireStopped(answers) }

@@ -62,6 +62,16 @@ import Testing
         #expect(new.problem == nil)
     }
 
+    @Test func `D46: a restore must reach what is known to be archived, unless the cluster has gone back since`() {
+        func isCutShort(timeline: UInt32, lastSegment: UInt64) -> Bool {
+            RivalHistory.isCutShort(
+                end: WALPosition(timeline: TimelineID(timeline), lsn: inside(lastSegment)), lastSegment: lastSegment,
+                archivedEnd: WALPosition(timeline: TimelineID(2), lsn: LSN(10 * Self.bytes)), segmentBytes: Self.bytes)
+        }
+        #expect(isCutShort(timeline: 2, lastSegment: 8) && isCutShort(timeline: 3, lastSegment: 8))
+        #expect(!isCutShort(timeline: 2, lastSegment: 9) && !isCutShort(timeline: 20, lastSegment: 8))
+    }
+
     @Test func `D59: a restore looks for the history that an unknown timeline has left out`() {
         func probes(to timeline: UInt32, served: [UInt32: UInt64]) -> [String] {
             RivalHistory.probes(

@@ -1,10 +1,13 @@
 """D46: the WAL archive across failovers, and restores that would leave out archived commits."""
 
+import json
+
 import pytest
 from Lab import expect
 from Lab.commands import run
 from Lab.loopback import LONG_LEASE, wait
 from Lab.marks import loopback
+from Lab.replication import parse_lsn
 
 pytestmark = [loopback, pytest.mark.postgres]
 
@@ -205,3 +208,51 @@ def test_cluster_from_a_backup_needs_a_decision_about_its_archive(lab):
     wait("the Raft leader has passed it over", 30, lambda: "archive_mode has not been set" in node.pgbastion("explain", check=False).stdout)
     node.pgbastion("pgconfig", "set", "archive_mode=off", "--yes")
     expect(rows_of_primary(cluster) == 8, "the primary lacks archived rows")
+
+
+def lose_data(lab):
+    """Of a cluster with 8 archived rows. Its configuration names the base backup."""
+    cluster = lab.cluster(size=1, extra=LONG_LEASE)
+    (node,) = cluster.nodes
+    archive, settings = create_archive(cluster)
+    node.initdb("--wal-segsize=1", settings=settings)
+    cluster.start()
+    node.ask("CREATE TABLE marks ()")
+    backup = base_backup(cluster, node)
+    last = archive / [finish_segment(node) for _ in range(8)][-1]
+    ledger = node.state / "postgresql/archive-progress.json"
+    wait("the node knows that", 60, lambda: json.loads(ledger.read_text())["nextSegment"] > int(last.name[16:], 16))
+    # Reports follow the file within a health check.
+    marker = parse_lsn(node.ask("SELECT pg_logical_emit_message(true, 'lab', '')"))
+    wait("a newer report", 30, lambda: parse_lsn(node.status()["primary"]["lsn"]) >= marker)
+    node.pgbastion("backup", "--dir", cluster.directory)
+    node.stop_daemon()
+    node.lose_power()
+    node.data.rename(node.home / "lost")
+    method = f'{{name: own, command: [cp, -a, {backup}/., "{{data_dir}}"], restore_command: "cp {archive}/%f %p"}}'
+    cluster.edit("postgresql: {", f"postgresql: {{bootstrap: {{method: {method}}}, ", reload=False)
+    return cluster, node, last
+
+
+def test_restore_notices_the_loss_of_the_newest_segments(lab):
+    cluster, node, last = lose_data(lab)
+    last.rename(cluster.directory / "last")
+    drill = ("backup", "drill", "--dir", cluster.directory, "--data", "--temp", cluster.directory)
+    restore = ("restore", "latest", "--dir", cluster.directory, "--bootstrap", "--confirm", "main")
+    for words in (drill, restore):
+        done = node.pgbastion(*words, check=False)
+        expect(done.returncode != 0 and "ends too early" in done.stderr, f"{words[0]}: {done.stdout} {done.stderr}")
+    (cluster.directory / "last").rename(last)
+    node.pgbastion(*drill)
+
+
+def test_recovery_target_in_the_file_needs_consent(lab):
+    cluster, node, _ = lose_data(lab)
+    node.pgbastion("restore", "latest", "--dir", cluster.directory, "--bootstrap", "--no-data", "--confirm", "main")
+    cluster.edit("bootstrap: {method", "bootstrap: {recovery_target: immediate, method", reload=False)
+    node.start()
+    expect_held(node, "may be left over")
+    for _ in ("the node", "the target"):
+        expect(not node.data.exists(), "the data were restored without consent")
+        node.pgbastion("resume", "--accept-primary", node.name, "--yes", "--no-wait")
+    expect(rows_of_primary(cluster) == 0, "the target was ignored")

@@ -26,6 +26,8 @@ package struct Readiness: Sendable, Codable, Hashable {
     package var unloggedRelations: [String]?
     /// SE13: why this replica would not give the primary's answers. It is also the first of `problems`.
     package private(set) var difference: String?
+    /// D46: why this replica would not archive WAL as the primary. It is healthy nonetheless, so this is none of `problems`.
+    package var archiveObstacle: String?
 
     package init(problems: [Problem] = [], settings: [String: String]? = nil) {
         self.problems = problems
@@ -38,7 +40,7 @@ package struct Readiness: Sendable, Codable, Hashable {
     }
 
     package var restartObstacle: String? { problems.first(where: \.blocksRestart)?.message }
-    package var promotionObstacle: String? { problems.first(where: \.blocksPromotion)?.message }
+    package var promotionObstacle: String? { problems.first(where: \.blocksPromotion)?.message ?? archiveObstacle }
 }
 
 extension NodeView {

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// Where the archive would show that a recovery to `latest` has followed the wrong timeline.
+/// What shows that a recovery to `latest` has not reached the end of the cluster's own history.
 ///
 /// PostgreSQL follows the highest number. That may belong to a test restore that was promoted with archiving on.
 package enum RivalHistory {
@@ -25,6 +25,18 @@ package enum RivalHistory {
             let segment: UInt64 = max(fork.switchPoint.rawValue / segmentBytes + 2, end.lsn.rawValue / segmentBytes + 1)
             probes.append(WALPosition(timeline: fork.timeline, lsn: LSN(segment * segmentBytes)))
         }
-        return probes.filter { UInt64(end.timeline.rawValue) <= UInt64($0.timeline.rawValue) + UInt64(deliberateSkip) }
+        return probes.filter { !isAbandoned(timeline: $0.timeline, by: end.timeline) }
+    }
+
+    /// - Parameters:
+    ///   - lastSegment: The last one that came from the archive. A record that continues in the next one is not replayed.
+    ///   - archivedEnd: The start of the first segment that a primary had not archived.
+    package static func isCutShort(end: WALPosition, lastSegment: UInt64?, archivedEnd: WALPosition, segmentBytes: UInt64) -> Bool {
+        let reached: UInt64 = max(end.lsn.rawValue / segmentBytes, lastSegment.map { $0 + 1 } ?? 0)
+        return reached < archivedEnd.lsn.rawValue / segmentBytes && !isAbandoned(timeline: archivedEnd.timeline, by: end.timeline)
+    }
+
+    private static func isAbandoned(timeline: TimelineID, by newest: TimelineID) -> Bool {
+        UInt64(newest.rawValue) > UInt64(timeline.rawValue) + UInt64(deliberateSkip)
     }
 }

@@ -38,6 +38,15 @@ actor DataInitializer: ServerComponent {
         guard DataDirectory.state(input.dataDirectory) != .present, request.allowsTarget, let plan = input.restorePlan else {
             return try await RestoredData(input: input).recover(request, reporter: reporter).map { .recovered($0) } ?? .done
         }
+        guard plan.target == .latest || request.isAccepted == true else {
+            try DurableFiles.write("", to: input.doubtMark, lasting: false)
+            throw BastionError(
+                .preconditionFailed,
+                "cannot restore the data: postgresql.bootstrap.recovery_target may be left over from an earlier recovery",
+                detail: "the target \(plan.target.text) leaves out every later commit in the WAL archive",
+                hint: "remove it and restart the daemon, or confirm it with `pgbastion resume --accept-primary \(input.nodeName)`")
+        }
+        try DurableFiles.remove(input.doubtMark)
         var restore = DataRestore(input, plan: plan)
         restore.expectedSystemIdentifier = request.systemIdentifier
         restore.fallbackRestoreCommand = request.restoreCommand

@@ -48,14 +48,18 @@ final class ArchiveWatch: Sendable {
         }
         guard let last, ContinuousClock.now - last.at < Self.maximumAge else { return }
         facts.archive = last.answer.facts
-        let gap: String? = running.isInRecovery ? nil : facts.archiveProgress?.problem
-        facts.archive?.gap = gap
+        if !running.isInRecovery, let progress = facts.archiveProgress {
+            facts.archive?.gap = progress.problem
+            facts.archive?.archivedEnd = progress.firstUnarchived
+        }
         guard let archive = last.answer.pgBackRest else { return }
         let subject = DataBackupPoller.Subject(
             archive: archive, systemIdentifier: running.systemIdentifier, major: running.versionNumber / 10_000,
             isExpected: running.isInRecovery && facts.archiveProgress?.listsBackups == true)
         if known.backups?.subject == subject { facts.archive?.dataBackup = known.backups?.facts }
         if subject.isExpected, facts.archive?.dataBackup?.findsNothing == true { facts.archive?.lacksRepository = true }
+        let obstacle: String? = facts.archive?.promotionObstacle
+        facts.readiness?.archiveObstacle = obstacle
         backupCheck.startIfDue(interval: Self.minimumInterval) { [self] in
             guard let found = await poller.pollIfDue(subject) else { return }
             state.withLock { $0.backups = (subject, found) }

@@ -22,6 +22,8 @@ struct ArchiveRecovery: Sendable {
     var setAside: SetAsideWAL = SetAsideWAL()
     /// As in `RecoveryRequest`.
     var servedTimelines: [WALPosition] = []
+    /// As in `DataRestore`.
+    var archivedEnd: WALPosition?
     /// false: the rest of the WAL comes by streaming, or an operator has given it up.
     var requiresWholeArchive: Bool = true
 
@@ -89,6 +91,7 @@ struct ArchiveRecovery: Sendable {
             .timeline(at: lsn, reached: max(control.file.timeline, control.file.minimumRecoveryTimeline))
         try await requireNoRival(
             end: WALPosition(timeline: timeline, lsn: lsn), firstTimeline: firstTimeline, server: server, control: control)
+        try requireKnownEnd(end: WALPosition(timeline: timeline, lsn: lsn), segments: segments, control: control)
         try setAside.queueForArchive(local, end: lsn, segmentBytes: control.segmentBytes, input: input)
         segments.subtract(local.map(\.number))
         var point = RecoveredPoint(lsn: lsn, timeline: timeline, target: settings.targetText, archivedSegments: segments.count)
@@ -131,6 +134,20 @@ struct ArchiveRecovery: Sendable {
             guard try await server.archive.contains(name) else { continue }
             throw try doubt(failure.rival(timeline: probe.timeline, segment: name, end: end))
         }
+    }
+
+    /// `latest` must reach what the state backup, or this node, knows to have been archived. No probe finds the loss of the newest segments.
+    private func requireKnownEnd(end: WALPosition, segments: Set<UInt64>, control: ControlData) throws(BastionError) {
+        guard requiresWholeArchive, !settings.startsTimeline, settings.restoreCommand != nil else { return }
+        var known: [WALPosition] = archivedEnd.map { [$0] } ?? []
+        // Beside a drill, the node's own position keeps moving.
+        if !isScratch, let stored = ArchiveLedger(input: input).read(), stored.systemIdentifier == control.file.systemIdentifier {
+            known.append(WALPosition(timeline: stored.timeline, lsn: stored.firstUnarchived))
+        }
+        let missed: WALPosition? = known.first {
+            RivalHistory.isCutShort(end: end, lastSegment: segments.max(), archivedEnd: $0, segmentBytes: control.segmentBytes)
+        }
+        if let missed { throw try doubt(failure.cutShort(end: end, archivedEnd: missed)) }
     }
 
     /// An operator can accept data that are recovered in place as they are.

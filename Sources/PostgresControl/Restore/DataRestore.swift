@@ -13,6 +13,8 @@ package struct DataRestore: Sendable {
     package var fallbackRestoreCommand: String?
     /// As in `RecoveryRequest`.
     package var servedTimelines: [WALPosition] = []
+    /// How far the archive reached when the state backup was taken.
+    package var archivedEnd: WALPosition?
     /// false sets `archive_mode = off`: a new cluster must not write into the archive of one that may still be running.
     package var keepsArchiving: Bool = true
     private let input: PostgresSettingsInput
@@ -74,7 +76,8 @@ package struct DataRestore: Sendable {
         }
         return try await ArchiveRecovery(
             input: input, directory: tool.directory, settings: settings, reporter: reporter, isScratch: true,
-            query: query.map { ArchiveRecovery.Query(text: $0, database: database) }, servedTimelines: servedTimelines
+            query: query.map { ArchiveRecovery.Query(text: $0, database: database) }, servedTimelines: servedTimelines,
+            archivedEnd: archivedEnd
         ).run()
     }
 
@@ -97,7 +100,7 @@ package struct DataRestore: Sendable {
             if !Files.exists(staged.path + "/backup_label") { try tool.flush() }
             var recovery = ArchiveRecovery(input: input, directory: staged.path, settings: settings, reporter: reporter)
             recovery.setAside = try await SetAsideWAL(input, control: try await ControlData(directory: staged.path, input: input))
-            recovery.servedTimelines = servedTimelines
+            (recovery.servedTimelines, recovery.archivedEnd) = (servedTimelines, archivedEnd)
             let point = try await recovery.run().point
             try ArchiveLedger(input: input).write(nil)
             for place in places { try settle(place, tool: tool, reporter: reporter) }

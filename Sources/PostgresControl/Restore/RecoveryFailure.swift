@@ -88,5 +88,15 @@ struct RecoveryFailure {
                 + ", which leaves out the other's commits")
     }
 
-    private var acceptance: String { "run `pgbastion resume --accept-primary \(node)`" }
+    func cutShort(end: WALPosition, archivedEnd: WALPosition) -> BastionError {
+        BastionError(
+            .corrupt, "could not recover the backup completely: the WAL archive ends too early",
+            detail: "recovery ended at LSN \(end.lsn) on timeline \(end.timeline), "
+                + "but timeline \(archivedEnd.timeline) had been archived up to \(archivedEnd.lsn)",
+            hint: "check that restore_command reads the right archive; otherwise \(RecoveryFailure.fillGap). Only if no node has it, "
+                + "accept the loss of everything later with " + (isInPlace ? acceptCommand : "the recovery target lsn=\(end.lsn)"))
+    }
+
+    private var acceptCommand: String { "`pgbastion resume --accept-primary \(node)`" }
+    private var acceptance: String { "run " + acceptCommand }
 }

@@ -11,7 +11,10 @@ struct RestoredData: Sendable {
 
     func complete(_ facts: inout PostgresFacts) {
         if input.restorePlan != nil { facts.hasBootstrapMethod = true }
-        guard facts.dataDirectory == .present else { return }
+        guard facts.dataDirectory == .present else {
+            if input.restorePlan != nil, Files.exists(input.doubtMark) { facts.isRecoveryDoubtful = true }
+            return
+        }
         if facts.server == nil { facts.pendingRecovery = pendingRecovery }
         if facts.pendingRecovery != nil, Files.exists(input.doubtMark) { facts.isRecoveryDoubtful = true }
         guard facts.pendingRecovery == nil, let stamp = FileStamp(input.recoveredPointFile),
@@ -95,6 +98,6 @@ struct RestoredData: Sendable {
 }
 
 extension PostgresSettingsInput {
-    /// An archive recovery has ended without WAL that the archive may have.
+    /// An archive recovery has ended, or would end, without WAL that the archive may have.
     var doubtMark: String { ownDirectory + "/recovery-doubtful" }
 }
