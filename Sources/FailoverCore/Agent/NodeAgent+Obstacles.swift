@@ -43,7 +43,9 @@ extension NodeAgent {
         if c.guardStatus?.postmasterPID == nil, let refusal = c.facts?.refusal { return "PostgreSQL does not start: \(refusal.reason)" }
         if let progress: String = progressText(c) { return progress }
         if c.holdsLease { return delayedCommits(c) }
-        if case .copying(let cause?) = situation, let failure: String = memory.watch.failure { return "\(cause); \(failure)" }
+        if case .copying(let cause?) = situation, memory.job == nil, let failure: String = memory.watch.failure {
+            return "\(cause); \(failure)"
+        }
         if let archive: String = archiveObstacle(missingWAL: situation.missingWAL, c) { return archive }
         if c.state.hasDiverged(data: c.facts?.dataID) {
             return "its data has diverged from the upstream cluster; replace it with `pgbastion node reinit \(c.me)`"

@@ -16,6 +16,7 @@ extension NodeAgent {
                 return startAsStandby(settings(upstream: nil, c), c)
             }
             guard c.holdsLease, c.isStopped, memory.retryAt == nil else { return [.watchClosely] }
+            guard memory.stopped != nil else { return [.act(.inspectStopped), .watchClosely] }
             return [.order(.resume(token: primary.token, incarnation: primary.guardIncarnation))] + startInPlace(primary, c)
         }
         guard let server = c.server else { return [.watchClosely] }

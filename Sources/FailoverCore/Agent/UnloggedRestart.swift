@@ -48,6 +48,7 @@ enum UnloggedRestart {
     /// AG5: the first primary was assigned the timeline on which its data was shut down.
     static func isAdoption(primary: PrimaryRecord, memory: AgentMemory, _ c: AgentContext) -> Bool {
         guard primary.basis == .never, let control = memory.stopped?.control ?? c.facts?.control else { return false }
-        return control.state == .shutDown && control.timeline == primary.timeline
+        let mayHaveData: Bool = memory.stopped.map { $0.unloggedFiles != nil } ?? true
+        return mayHaveData && control.state == .shutDown && control.timeline == primary.timeline
     }
 }

@@ -23,7 +23,19 @@ package struct PrimaryAdvisor: Sendable {
     }
 
     package var hints: [RecoveryHint] {
-        [manualUpgrade ?? acceptance ?? vetoedUpgrade ?? manualSite ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData
+        let first: RecoveryHint? = awaitedPrimary ?? manualUpgrade ?? acceptance
+        return [first ?? vetoedUpgrade ?? manualSite ?? stalledFailover, openUpgrade].compactMap { $0 } + keptData
+    }
+
+    /// AG28.
+    private var awaitedPrimary: RecoveryHint? {
+        guard let primary = state.primary, reports[primary.node] == nil, UnloggedStop.record(in: state) != nil,
+            let names = UnloggedStop.relations(state: state, primary: nil)
+        else { return nil }
+        return RecoveryHint(
+            problem: "the primary \(primary.node) was shut down and is waited for, because only it has the unlogged relations \(names)",
+            condition: "if it cannot be started again", mayLoseData: true,
+            steps: [.init(on: node, run: "pgbastion failover --override \(UnloggedData.checkID)")])
     }
 
     private var manualUpgrade: RecoveryHint? {
@@ -127,9 +139,9 @@ package struct PrimaryAdvisor: Sendable {
 
     private var keptData: [RecoveryHint] {
         reports.sorted { $0.key < $1.key }.compactMap { name, report in
-            guard let stopped = report.stopped, report.runningDirective == nil,
-                let problem = RevertedData.contradiction(by: name, stopped: stopped, in: state)
-            else { return nil }
+            guard let stopped = report.stopped, report.runningDirective == nil else { return nil }
+            let kept: String? = report.failure?.hasPrefix("AG29:") == true ? report.failure.map { "\(name): \($0)" } : nil
+            guard let problem = RevertedData.contradiction(by: name, stopped: stopped, in: state) ?? kept else { return nil }
             return RecoveryHint(
                 problem: problem, condition: "after copying its data directory to recover those commits", mayLoseData: true,
                 steps: [.init(on: node, run: "pgbastion node reinit \(name)")])

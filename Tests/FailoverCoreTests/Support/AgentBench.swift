@@ -53,7 +53,7 @@ final class AgentBench {
         var found = report("b", .primary, lsn: end, timeline: 3, token: 2)
         found.facts?.control = controlFile(timeline: timeline)
         found.facts?.server?.oldestWAL = oldestWAL.map { LSN($0) }
-        let other: NodeReport = report(node == "c" ? "a" : "c", .replica, lsn: end, timeline: 3)
+        let other: NodeReport = report(node == "c" ? "a" : "c", .catchingUp, lsn: end, timeline: 3)
         context.leaderReport = ClusterReport(
             term: 1, sequence: 1, items: [found, other].map { .init(report: $0, ageMilliseconds: 0) }, orders: [:], peers: [],
             votersReachable: 3, splitBrain: false)
