@@ -66,6 +66,7 @@ import Testing
             let startup: [UInt8] = Wire.int32(196_608) + Array("user\0alice\0replication\0database\0\0".utf8)
             client.send(Wire.int32(startup.count + 4) + startup)
             try await client.record.wait("ready") { $0.bytes.ends(with: Wire.ready("I")) }
+            #expect(try await client.who() == "node1")
             client.record.update { $0.bytes = [] }
             client.send(Wire.query("bulk 100"))
             try await server.wait("three questions") { $0.asked >= 3 }

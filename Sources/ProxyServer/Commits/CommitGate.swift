@@ -4,7 +4,7 @@ import NIOCore
 /// Stands between a primary and its client, who hears of no commit that the synchronous replicas lack (PX18, PX19).
 ///
 /// PostgreSQL answers a commit whose wait was cancelled like any other, after a warning. That warning ends the session. Where it may be
-/// hidden, and for all that a logical consumer is sent, the bytes are held until the replicas have the WAL that the server had flushed
+/// hidden, and for the data that a logical consumer is sent, the bytes are held until the replicas have the WAL that the server had flushed
 /// when they arrived (decision 0073).
 final class CommitGate {
     /// Limit: the server is not read while so much is held.
@@ -102,8 +102,11 @@ final class CommitGate {
             return giveUp()
         }
         guard held.readableBytes == 0 else { return hold(bytes) }
-        guard isStream || isInDoubt(findings), primary != nil, !bytes.isEmpty else { return session.client.write(bytes) }
-        let start: Int = isStream ? 0 : findings.successStart ?? 0
+        // A subscription has no timeout until its stream has begun, so the answers before that pass.
+        let data: Int? = isStream ? findings.dataStart : nil
+        guard let start = isInDoubt(findings) ? min(findings.successStart ?? 0, data ?? .max) : data, primary != nil else {
+            return session.client.write(bytes)
+        }
         write(bytes, upTo: start)
         session.relay.withheld = start > 0 || (start == 0 && wasAtBoundary) ? .atBoundary : .insideMessage
         hold(UnsafeRawBufferPointer(rebasing: bytes[max(0, start)...]))

@@ -4,6 +4,8 @@ struct CommitWatch {
     struct Findings {
         /// Where the first CommandComplete or ReadyForQuery begins. Negative if that was in an earlier read.
         var successStart: Int?
+        /// The same for the first CopyData.
+        var dataStart: Int?
         /// A transaction may have been committed.
         var mayCommit: Bool = false
         /// One of its commands was of a kind that writes. A function in a query can write too.
@@ -32,6 +34,7 @@ struct CommitWatch {
             }
             guard isLast, exchange(&matched, with: 0) == Self.routineField.count else { return }
             findings.warningEnd = findings.warningEnd ?? offset + piece.count
+        case Message.Backend.copyData: findings.dataStart = findings.dataStart ?? offset - 5
         case Message.Backend.error: hasFailed = true
         case Message.Backend.commandComplete:
             for byte in piece.prefix(max(0, 3 - tag.length)) { tag.head = tag.head << 8 | UInt32(byte) }

@@ -17,6 +17,7 @@ struct Message {
         static let dataRow: UInt8 = UInt8(ascii: "D")
         static let parameterDescription: UInt8 = UInt8(ascii: "t")
         static let rowDescription: UInt8 = UInt8(ascii: "T")
+        static let copyData: UInt8 = UInt8(ascii: "d")
         static let copyIn: UInt8 = UInt8(ascii: "G")
     }
 
