@@ -249,7 +249,7 @@ import Testing
             bench.context.state.synchronous.rules = [rule(2, "b", members, members.isEmpty ? 0 : 1)]
             for node in streaming {
                 let other = report(node, .replica, lsn: 900, timeline: 3)
-                bench.context.leaderReport?.items.append(.init(report: other, ageMilliseconds: 0))
+                bench.context.leaderReport?.items.insert(.init(report: other, ageMilliseconds: 0), at: 0)
             }
             for _ in 0..<4 { bench.turn() }
             return bench.jobs.contains(.freeReplay(resumes: false))

@@ -6,7 +6,7 @@ import pytest
 from Lab import expect
 from Lab.loopback import LONG_LEASE, first_value, query, wait
 from Lab.machine import send
-from Lab.marks import loopback, short
+from Lab.marks import loopback
 
 pytestmark = [loopback, pytest.mark.postgres]
 
@@ -130,7 +130,6 @@ def test_planned_operations_refuse(lab):
     cluster.switch_over()
 
 
-@short
 def test_stopped_server_is_adopted_with_its_rows(lab):
     cluster = lab.cluster(size=1, extra=LONG_LEASE)
     (node,) = cluster.nodes
