@@ -62,9 +62,11 @@ import Testing
     @Test(arguments: 1...6)
     func `a transfer of the lead hands it over within a second`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .leader)
+        // A leader that has only just taken over cannot vouch for earlier owners, so its successor waits for their lease.
+        sim.run(for: seconds(5))
         let old = try #require(sim.leader)
         sim.operators?.ask(.transferLeadership(to: nil))
-        #expect(try move(sim, from: old, limit: seconds(10)) <= 1000, "\(sim.story.last(60).joined(separator: "\n"))")
+        #expect(try move(sim, from: old, limit: seconds(10)) <= 1000)
     }
 
     @Test(arguments: 1...6)
