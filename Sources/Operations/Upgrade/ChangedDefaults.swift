@@ -19,7 +19,7 @@ package struct ChangedDefaults: Sendable {
     /// None of them keeps the cluster from being ready.
     package var results: [DiagnosisResult] {
         let check: DiagnosisCheck = DiagnosisCheck(
-            "upgrade", "defaults", .info, needs: .cluster, asks: "no default changes", hint: "the changelog has the steps"
+            "upgrade", "defaults", .info, needs: .cluster, asks: "no default changes", hint: nil
         ) { _ in .ok("") }
         return changes.map { DiagnosisResult(check, node: nil, .fail($0)) }
     }
