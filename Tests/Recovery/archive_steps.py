@@ -71,7 +71,21 @@ def quorum_recovery(site: Site, step: Step) -> None:
     for node in others:
         site.set_power(node, True)
         node.type("pgbastion node reset && systemctl enable --now pgbastion")
-        survivor.type(f"pgbastion node rejoin {node.name} {node.address}")
+        rejoin_late(site, survivor, node)
+
+
+def rejoin_late(site: Site, primary, node) -> None:
+    """A node with WAL that the primary lacks keeps its data until the operator gives them up, as `status` says."""
+    reinit = f"pgbastion node reinit {node.name}"
+    streams = f"SELECT count(*) FROM pg_stat_replication WHERE application_name LIKE '%{node.name}' AND state = 'streaming'"
+
+    def waits_for_reinit():
+        return any(step["command"] == reinit for hint in primary.status().get("hints", []) for step in hint["steps"])
+
+    primary.type(f"pgbastion node rejoin {node.name} {node.address}")
+    site.wait(f"{node.name} streams, or waits for an operator", lambda: waits_for_reinit() or primary.sql(streams) == "1", interval=0.5)
+    if waits_for_reinit():
+        primary.type(reinit)
 
 
 def state_restore(site: Site, step: Step) -> None:

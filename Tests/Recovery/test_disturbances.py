@@ -147,7 +147,7 @@ def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False)
         lab.wait_healthy(nodes)
         expect(not lost, f"{name}, round {number}: sessions were lost: {lost}")
         expect((after := identity(primary)) == before, f"{name}, round {number}: {before} became {after}")
-        expect(disturbance.reboots_replicas or not sessions.was_degraded, f"{name}, round {number}: commits did not wait for a replica")
+        expect(not sessions.was_degraded, f"{name}, round {number}: commits did not wait for a replica")
     lab.check_rows()
     print(
         f"{name}{' with a virtual IP' if has_virtual_ip else ''}: {rounds} rounds without a restart or a lost session; writes resumed "
@@ -162,7 +162,11 @@ def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False)
 @pytest.mark.alone
 @pytest.mark.parametrize("name", DISTURBANCES)
 def test_repeated(name, lab):
-    ride_out(lab, cluster_with_clients(lab), name, ROUNDS)
+    nodes = cluster_with_clients(lab)
+    if name == "replicas_rebooted":
+        # A primary that must keep unlogged data is shut down before the quorum leaves, instead of being suspended.
+        nodes[0].run("pgbastion pgconfig set cluster.unlogged_tables=disposable --yes")
+    ride_out(lab, nodes, name, ROUNDS)
 
 
 @pytest.mark.alone

@@ -415,8 +415,8 @@ def test_evacuate_and_return(lab, desk, sites, run):
 
 @pytest.mark.runbooks
 def test_recover_lost_site(lab, desk, sites, run):
-    """A main site with the witness, and a site for disaster recovery."""
-    cluster = sites(REMOTE | {"sites.manual": "[west]"}, witness_site="east")
+    """A main site with the witness, and a site for disaster recovery. By default, commits wait for another site while there is one."""
+    cluster = sites({"sites.manual": "[west]"}, witness_site="east")
     _, _, node3, node4, _ = cluster.nodes
     cluster.start_writes()
     cluster.wait_until_awaited(node3, node4)
