@@ -41,6 +41,9 @@ struct ReadinessCheckTests {
                 try Self.append("work_mme = 64MB", to: file)
                 let unknown = await Self.problems(of: node, containing: [#"unrecognized configuration parameter "work_mme""#])
                 #expect(unknown.allSatisfy { $0.blocksRestart && $0.blocksPromotion })
+                // The error in the file is not blamed on a value.
+                let values = ["archive_mode": "off", "shared_preload_libraries": "pg_stat_statements", "work_mem": "plenty"]
+                #expect(try await Array(node.adapter.problems(of: values).keys) == ["work_mem"])
 
                 try original.write(toFile: file, atomically: false, encoding: .utf8)
                 try Self.append("work_mem = 'plenty'\nshared_preload_libraries = 'pg_stat_statements, absent'", to: file)

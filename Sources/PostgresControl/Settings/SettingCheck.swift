@@ -4,6 +4,7 @@ import ClusterModel
 /// and ranges that `pg_settings` shows, and needs neither a running server nor data.
 package struct SettingCheck: Sendable {
     private let programs: ProgramRunner
+    /// The server's files only tell where libraries are searched. An error in them says nothing about a value.
     var dataDirectory: String = "/"
     var configFile: String = "/dev/null"
 
@@ -16,7 +17,9 @@ package struct SettingCheck: Sendable {
             problems[name] = PostgresParameterRules.problem(with: value, of: name)
             // Any value passes for the setting of an extension.
             guard problems[name] == nil, !name.contains(".") else { continue }
-            let result: ProgramResult = try await show(name: name, setTo: PostgresParameterRules.isCommand(name: name) ? nil : value)
+            let result: ProgramResult = try await programs.show(
+                setting: name, dataDirectory: "/", configFile: "/dev/null",
+                overrides: PostgresParameterRules.isCommand(name: name) ? [] : ["\(name)=\(value)"])
             if !result.succeeded {
                 problems[name] = SettingCheck.reason(result)
             } else if PostgresParameterRules.libraryLists.contains(name) {
@@ -29,14 +32,11 @@ package struct SettingCheck: Sendable {
     private func missingLibraries(of name: String, in values: [String: String]) async throws(BastionError) -> [String] {
         let directory: ProgramResult = try await programs.run("pg_config", ["--pkglibdir"], within: .seconds(10))
         guard directory.succeeded else { throw directory.error("could not find PostgreSQL's library directory") }
-        let path: ProgramResult = try await show(name: "dynamic_library_path", setTo: values["dynamic_library_path"])
-        return LibrarySearch(libraryDirectory: directory.value, searchPath: path.value, dataDirectory: dataDirectory)
+        let configured: ProgramResult = try await programs.show(
+            setting: "dynamic_library_path", dataDirectory: dataDirectory, configFile: configFile)
+        let path: String = values["dynamic_library_path"] ?? (configured.succeeded ? configured.value : "$libdir")
+        return LibrarySearch(libraryDirectory: directory.value, searchPath: path, dataDirectory: dataDirectory)
             .missing(list: values[name] ?? "", setting: name)
-    }
-
-    private func show(name: String, setTo value: String?) async throws(BastionError) -> ProgramResult {
-        try await programs.show(
-            setting: name, dataDirectory: dataDirectory, configFile: configFile, overrides: value.map { ["\(name)=\($0)"] } ?? [])
     }
 
     private static func reason(_ result: ProgramResult) -> String {
