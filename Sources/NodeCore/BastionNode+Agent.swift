@@ -86,7 +86,7 @@ extension BastionNode {
         case .persistPledge(let ballot): effects.append(.persistPledge(ballot))
         case .answerPledge(var pledge):
             guard actions.admit(step, now: now) else { return }
-            pledge.knownPositions = progressRecorder.progress.sortedPositions
+            (pledge.knownPositions, pledge.guardIncarnation) = (progressRecorder.progress.sortedPositions, guardStatus?.incarnation)
             sendToLeader(.pledge(pledge))
         case .release(let token, let incarnation, let evidence):
             guard actions.admit(step, now: now), address?.mayReleaseLease(now: now) ?? true else { return }

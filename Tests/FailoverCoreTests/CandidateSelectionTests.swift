@@ -26,6 +26,7 @@ import Testing
         ("storage", "DE4: storage stalled"), ("paused", "SE5: replay is paused"),
         ("guard", "SE5: its guard does not report"),
         ("system", "D60: its system identifier differs"), ("data", "SE5: its data was replaced and is not ready"),
+        ("restart", "SE12: it was restarted after its pledge, and has not confirmed its position"),
         ("timeline", "AG18: timeline 9 is not in the lineage"),
     ]) func `a rejection names its rule (SE5, D69)`(flaw: String, text: String) {
         var q = question(["b": 900, "c": 900])
@@ -39,6 +40,7 @@ import Testing
         case "storage": q.pledges[b]?.storage = .stalled
         case "paused": q.pledges[b]?.isReplayPaused = true
         case "guard": q.reports[b]?.guardStatus = nil
+        case "restart": q.pledges[b]?.guardIncarnation = GuardIncarnation(rawValue: .max)
         case "system": q.reports[b]?.facts?.server?.systemIdentifier = 1
         case "data": q.pledges[b]?.dataID = dataOf("b", life: 2)
         default: q.pledges[b]?.position = at(9, 900)

@@ -93,6 +93,9 @@ package struct CandidateSelection: Sendable, Hashable {
         guard pledge.storage == .healthy || pledge.storage == .full else { return no("DE4: storage \(pledge.storage.rawValue)") }
         guard !pledge.isReplayPaused else { return no("SE5: replay is paused") }
         guard let report = q.reports[node.name], report.guardStatus != nil else { return no("SE5: its guard does not report") }
+        guard pledge.guardIncarnation.map({ $0 == report.guardStatus?.incarnation }) ?? true else {
+            return no("SE12: it was restarted after its pledge, and has not confirmed its position")
+        }
         guard !report.isStopping else { return no("SE5: its daemon is stopping") }
         if let unfit = report.unfitToLead { return no(unfit) }
         if q.state.operation?.toIsFixed != true, let differs = report.objectionByDifference(in: q.state) { return no(differs) }

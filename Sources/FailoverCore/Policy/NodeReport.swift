@@ -204,6 +204,8 @@ package struct Pledge: Sendable, Codable, Hashable {
     package var isReplayPaused: Bool
     /// SE12: how far the sender knows each node's data to have come; nil from released versions.
     package var knownPositions: [KnownPosition]?
+    /// SE12: the sender's guard when it answered; nil from released versions.
+    package var guardIncarnation: GuardIncarnation?
     package init(
         ballot: FencingToken, node: NodeName, memberID: MemberID, dataID: DataID?, position: WALPosition, replayed: LSN,
         history: [TimelineSwitch], isStopped: Bool, storage: StorageHealth, isReplayPaused: Bool
