@@ -61,6 +61,8 @@ import Testing
             (1548, "SE14: the checker expected a promoted standby cluster to be strict before its first replica streamed"),
             (364, "AG26: a slot copy that was ready under one primary was promoted after the next one had vacuumed its catalog rows"),
             (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
+            (759, "SE12: a replica was reverted after its pledge, and promoted on the strength of it"),
+            (1605, "AG27: an upgrade stopped the primary while a replica's connection to it was lost"),
             (1009, "AG27: the checker took an upgrade for undisturbed, although the end of an earlier fault killed the primary's daemon"),
             (1025, "AG26: a former primary that was not rewound kept its slots, although the consumer had read from its successor"),
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),

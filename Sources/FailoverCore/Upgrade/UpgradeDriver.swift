@@ -24,6 +24,9 @@ struct UpgradeDriver: Sendable {
     private var heldSince: ClockStamp?
     private var primaryStoppedSince: ClockStamp?
     private var silentSince: [NodeName: ClockStamp] = [:]
+    private var disconnectedSince: [NodeName: ClockStamp] = [:]
+    /// The primary was seen without unlogged data, so nobody has agreed to the loss of any.
+    private var hadNoUnloggedData: Bool = false
 
     mutating func nextCommand(context: PolicyContext, settings: PolicySettings) -> UpgradeCommand? {
         guard let upgrade = context.state.postgresUpgrade, upgrade.isRunning else { return nil }
@@ -44,6 +47,18 @@ struct UpgradeDriver: Sendable {
         if upgrade.phase != .prepare { heldSince = heldSince ?? context.now }
         if context.fresh(upgrade.primary)?.stopped != nil { primaryStoppedSince = primaryStoppedSince ?? context.now }
         for node in upgrade.participants { silentSince[node] = context.fresh(node) == nil ? silentSince[node] ?? context.now : nil }
+        for node in upgrade.participants.dropFirst() {
+            disconnectedSince[node] = isConnected(node: node, context: context) ? nil : disconnectedSince[node] ?? context.now
+        }
+        if let readiness = context.fresh(upgrade.primary)?.facts?.readiness, readiness.unloggedRelations == nil { hadNoUnloggedData = true }
+    }
+
+    /// Both ends must say so: a receiver notices a lost connection only after its timeout.
+    private func isConnected(node: NodeName, context: PolicyContext) -> Bool {
+        guard let report = context.fresh(node), report.isStreaming, let cluster = context.state.cluster else { return false }
+        let name: String = applicationName(cluster: cluster.id, node: node)
+        let sender: ServerFacts? = context.fresh(context.state.sender(to: report.facts?.server))?.facts?.server
+        return sender?.replicas.contains { $0.applicationName == name && $0.state == "streaming" } ?? false
     }
 
     /// What ends an upgrade in any phase before `promote`.
@@ -58,6 +73,11 @@ struct UpgradeDriver: Sendable {
             }
         }
         if !upgrade.suspendsFailover, !context.state.isUndisturbed(token: upgrade.token) { return "the primary is being replaced" }
+        if hadNoUnloggedData, upgrade.phase == .prepare || upgrade.phase == .hold,
+            let names = UnloggedStop.relations(state: context.state, primary: context.fresh(upgrade.primary))
+        {
+            return "AG28: it would empty the unlogged relations \(names); to allow that, run \(UnloggedData.declaration)"
+        }
         let limit: Duration = .milliseconds(upgrade.maxPauseMilliseconds)
         return hasLasted(heldSince, for: limit, context: context) ? "clients have waited for \(DurationValue(limit))" : nil
     }
@@ -68,7 +88,7 @@ struct UpgradeDriver: Sendable {
         switch upgrade.phase {
         case .prepare:
             if state.hold == nil, upgrade.participants.allSatisfy({ context.fresh($0)?.stage(in: upgrade) != nil }) {
-                return .advance(.hold, detail: "new sessions wait")
+                return afterPreparation(upgrade: upgrade, context: context)
             }
             return hasLasted(phaseSince, for: Self.prepareLimit, context: context) ? .fail("the preparation did not end in time") : .wait
         case .hold:
@@ -93,6 +113,14 @@ struct UpgradeDriver: Sendable {
         case .undo: return isServing && state.operation == nil ? .advance(.rolledBack, detail: upgrade.history.last?.detail ?? "") : .wait
         case .upgraded, .finalized, .rolledBack: return .wait
         }
+    }
+
+    /// A replica that does not stream would miss the shutdown checkpoint, and that would show only after the stop.
+    private func afterPreparation(upgrade: PostgresUpgrade, context: PolicyContext) -> Verdict {
+        guard let (node, since) = disconnectedSince.min(by: { $0.key < $1.key }) else {
+            return .advance(.hold, detail: "new sessions wait")
+        }
+        return hasLasted(since, for: Self.replayLimit, context: context) ? .fail("\"\(node)\" does not stream") : .wait
     }
 
     private func afterShutdown(upgrade: PostgresUpgrade, context: PolicyContext) -> Verdict {

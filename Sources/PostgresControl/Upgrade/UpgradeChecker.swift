@@ -68,8 +68,10 @@ actor UpgradeChecker: ServerComponent {
         if ["upgrade.files", "upgrade.disk", "upgrade.configuration"].allSatisfy({ problems[$0] == nil }) {
             problems.merge(try await rehearse(to: to, mode: mode, programs: programs, fingerprint: inventory.fingerprint)) { $1 }
         }
-        if !inventory.unloggedTables.isEmpty {
-            let names: String = inventory.unloggedTables.prefix(5).joined(separator: ", ")
+        // A rehearsal may take minutes, in which a table can be filled.
+        let unlogged: [String] = try await self.inventory().unloggedTables
+        if !unlogged.isEmpty {
+            let names: String = UnloggedData.list(names: unlogged)
             problems["upgrade.unlogged_tables"] = "unlogged relations would be emptied, as by a switchover: \(names)"
         }
         return problems
