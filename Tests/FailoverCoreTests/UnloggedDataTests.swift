@@ -111,6 +111,17 @@ import Testing
         }
     }
 
+    @Test func `AG28 a stopped server whose files cannot be read is given up`() {
+        let bench: AgentBench = rebootedAgent()
+        for _ in 0..<12 where bench.ownReport.failedToken == nil {
+            bench.wait(500)
+            guard let action = bench.action(in: bench.evaluate()) else { continue }
+            bench.begin(action)
+            bench.finish(action, .failed(BastionError(.io, "could not read pg_control")))
+        }
+        #expect(bench.ownReport.failedToken == FencingToken(1))
+    }
+
     @Test func `LE10 a token whose release was sent is not taken up again`() {
         let bench: AgentBench = rebootedAgent()
         let recorded: ClusterState = bench.context.state

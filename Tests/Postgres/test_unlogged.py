@@ -144,3 +144,19 @@ def test_stopped_server_is_adopted_with_its_rows(lab):
     shut_down(node)
     node.start()
     expect_rows(cluster)
+
+
+def test_restored_cluster_does_not_empty_them_unasked(lab):
+    cluster = filled_cluster(lab, size=1)
+    (node,) = cluster.nodes
+    node.pgbastion("backup", "--dir", cluster.directory)
+    shut_down(node)
+    node.pgbastion("restore", "latest", "--dir", cluster.directory, "--bootstrap", "--confirm", "main")
+    node.start()
+    accept = ("resume", "--accept-primary", node.name, "--yes")
+    wait("the refusal", 60, lambda: "unlogged relations" in refusal(node, *accept, "--dry-run"))
+    expect("start PostgreSQL" in refusal(node, *accept), "the node was accepted")
+
+    cluster.run("pg_ctl", "-D", node.data, "-l", node.home / "log", "-o", f"-p {node.port} -k {node.run}", "-w", "start")
+    wait("the running server is accepted", 60, lambda: not refusal(node, *accept))
+    expect_rows(cluster)

@@ -27,6 +27,8 @@ struct AgentMemory: Sendable {
     var failure: String?
     /// The last token whose release this daemon has sent.
     var releasedToken: FencingToken?
+    /// Since the files of the stopped server were last read.
+    private(set) var failedInspections: Int = 0
     /// AG29: this node's position was known when an operator chose the restored cluster's primary.
     private(set) var wasComparedAfterRestore: Bool = false
     /// AG29: the server was stopped because it had replayed all its WAL, and that has diverged.
@@ -66,6 +68,11 @@ struct AgentMemory: Sendable {
     }
     private var lookedAt: ClockStamp?
 
+    /// Safety: a pledge or a release that may still be on its way says that nothing runs under the token any more (SE3, LE10).
+    func mayServeAgain(token: FencingToken, in state: ClusterState) -> Bool {
+        pledge.wantedBallot <= state.lastToken && releasedToken != token
+    }
+
     var isRecovering: Bool { if case .recover = job { true } else { false } }
 
     func mayRecover(_ request: RecoveryRequest, _ now: ClockStamp) -> Bool {
@@ -85,7 +92,7 @@ struct AgentMemory: Sendable {
             promotion.serverStopped()
             pledge.serverStopped()
         }
-        if runs { (preparedStart, rewindFailed) = (nil, false) }
+        if runs { (preparedStart, rewindFailed, failedInspections) = (nil, false, 0) }
         wasRunning = runs
         if let at = retryAt, c.now.raw >= at.raw { retryAt = nil }
         let streams = c.server?.receiver?.status == "streaming"
@@ -150,6 +157,7 @@ struct AgentMemory: Sendable {
             // initdb's options or `hooks.post_init`: another attempt is unlikely to end differently.
             let isRejected: Bool = action == .initialize && error.code == .invalidConfiguration
             if changesData(action) { restoreError = progress.kind == "restore" || isRejected ? error.description : nil }
+            if case .inspectStopped = action { failedInspections += 1 }
             if case .inspectStopped = action, error.code == .corrupt { watch.cannotRead(error, now) }
             if AgentMemory.delaysOthers(action) {
                 let pause: Duration =
@@ -179,7 +187,7 @@ struct AgentMemory: Sendable {
         switch (action, outcome) {
         case (_, .inspected(let server)):
             watch.hasRead()
-            stopped = server
+            (stopped, failedInspections) = (server, 0)
             stoppedAt = now
         case (.stopReceiver(let settings), .stoppedReceiving(let position)):
             pledge.receiverStopped(at: position)

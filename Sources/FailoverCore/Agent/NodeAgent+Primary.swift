@@ -110,7 +110,7 @@ extension NodeAgent {
     /// The server ended under the lease: look at its files, then wait for the leader's decision (DE1).
     private mutating func afterStop(_ primary: PrimaryRecord, _ c: AgentContext) -> AgentDecision {
         guard c.isStopped, memory.retryAt == nil else { return AgentDecision(.stoppedPrimary, [.watchClosely]) }
-        if case .restartInPlace(primary.token) = c.order, c.holdsLease, memory.pledge.wantedBallot <= c.state.lastToken {
+        if case .restartInPlace(primary.token) = c.order, c.holdsLease, memory.mayServeAgain(token: primary.token, in: c.state) {
             return AgentDecision(.starting, startInPlace(primary, c))
         }
         return AgentDecision(.stoppedPrimary, memory.stopped == nil ? [.act(.inspectStopped), .watchClosely] : [.watchClosely])

@@ -239,9 +239,9 @@ extension NodeAgent {
         memory.directives.noteCopyStarted(refusals: c.facts?.refusal?.count ?? 0)
         memory.cloneReason = "requested by `pgbastion node reinit`"
         // AG29: a runbook may have asked for this, without anybody looking at the data.
-        let keepsWAL: Bool = memory.stopped.map { DivergedData(stopped: $0, c).mayHoldAcknowledgedCommits } ?? false
-        guard !byRewind else { return AgentDecision(copying, [.act(.rewind(source: origin.endpoint, keepsWAL: keepsWAL))]) }
-        let keepOld = directive.params["keep_old_seconds"].flatMap { UInt64($0) }
+        let retention: UInt64? = memory.stopped.flatMap { DivergedData(stopped: $0, c).retention }
+        guard !byRewind else { return AgentDecision(copying, [.act(.rewind(source: origin.endpoint, keepsWAL: retention != nil))]) }
+        let keepOld = directive.params["keep_old_seconds"].flatMap { UInt64($0) } ?? retention
         let isChosen = directive.params["from"] == nil && c.state.primary?.node == origin.endpoint.node
         let source = isChosen ? cloneSource(under: origin.endpoint.node, c) ?? origin.endpoint : origin.endpoint
         return AgentDecision(copying, [.act(.clone(source: source, slot: origin.slot, keepOldSeconds: keepOld))])

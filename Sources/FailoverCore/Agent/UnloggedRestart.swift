@@ -4,6 +4,8 @@ import ClusterModel
 enum UnloggedRestart {
     /// Limit: what PostgreSQL gets for its last checkpoint before the guard ends its sessions.
     private static let stopBudgetMilliseconds: Int64 = 20_000
+    /// Limit: after so many, the stop no longer counts as clean.
+    private static let maximumFailedInspections: Int = 10
 
     /// While this holds, a fenced guard is no reason to release the token.
     static func keepsToken(memory: AgentMemory, _ c: AgentContext) -> Bool {
@@ -18,6 +20,9 @@ enum UnloggedRestart {
             return nil
         }
         if memory.releasedToken == record.token { memory.failedToken = record.token }
+        if c.isStopped, memory.failedInspections >= maximumFailedInspections {
+            (memory.failedToken, memory.failure) = (record.token, "AG28: the files of its stopped server cannot be read")
+        }
         guard memory.failedToken != record.token else { return nil }
         if let pid = c.guardStatus?.postmasterPID {
             let isOrdered: Bool = record.params["pid"] == "\(pid)" && c.holdsLease && c.leaderReport != nil

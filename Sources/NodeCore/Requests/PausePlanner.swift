@@ -142,6 +142,14 @@ struct PausePlanner: RequestPlanner {
                 "one_primary", "node \"\(other)\" runs a writable PostgreSQL of this cluster",
                 "stop PostgreSQL on \"\(other)\", or accept it")
         }
+        if let files = report.stopped?.unloggedFiles, !UnloggedData.isDisposable(parameters: state.postgresParameters?.values),
+            !metadata.overrides.contains(UnloggedData.checkID)
+        {
+            return .refusal(
+                UnloggedData.checkID, "a start as a standby would empty the unlogged relations \(UnloggedData.list(names: files))",
+                "to keep them, start PostgreSQL on \"\(node)\" yourself; to give them up, run \(UnloggedData.declaration)",
+                overridable: true)
+        }
         return metadata.overrides.contains("not_most_recent") ? nil : moreRecent(than: node, report)
     }
 

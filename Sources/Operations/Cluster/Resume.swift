@@ -33,7 +33,7 @@ package enum ResumeOperation: CatalogueOperation {
                 name: "allow_unknown_loss", kind: .flag, help: "with --accept-primary: even if another member has newer data (destructive)",
                 raisesRiskTo: .destructive),
         ],
-        risk: .reversible, scope: .leader, checks: ["one_primary", "not_most_recent*"],
+        risk: .reversible, scope: .leader, checks: ["one_primary", "not_most_recent*", "no_unlogged_data*"],
         errorCodes: [.noLeader, .preconditionFailed, .notFound],
         examples: ["pgbastion resume", "pgbastion resume --accept-primary node1"])
 

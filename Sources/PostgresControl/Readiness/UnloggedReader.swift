@@ -50,7 +50,8 @@ actor UnloggedReader {
         var found: [String] = []
         for (oid, files) in databases.sorted(by: { $0.key < $1.key }) where found.count <= UnloggedData.maximumNames {
             guard !files.filled.isEmpty || files.hasSequences else { continue }
-            let interval: Duration = files.filled.isEmpty ? Self.sequenceInterval : Self.namesInterval
+            let interval: Duration =
+                files.filled.isEmpty ? min(Self.sequenceInterval * databases.count, Self.namesInterval) : Self.namesInterval
             if named[oid].map({ $0.files != files || ContinuousClock.now - $0.at >= interval }) ?? true {
                 let answer: [String] = await names(database: oid, files: files.filled)
                 named[oid] = (files, answer.isEmpty ? files.filled : answer, .now)
