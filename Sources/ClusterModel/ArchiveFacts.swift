@@ -27,6 +27,8 @@ package struct ArchiveFacts: Sendable, Codable, Hashable {
     package var archivedEnd: LSN?
     /// On a replica whose pgBackRest is missing, or does not find the backups that the primary's does; nil otherwise.
     package var lacksRepository: Bool?
+    /// `archive_mode` is `off` here although this server's primary or predecessor archives, and not for the whole cluster; nil otherwise.
+    package var isOffByMistake: Bool?
 
     package init(isEnabled: Bool) { self.isEnabled = isEnabled }
 
@@ -39,8 +41,12 @@ package struct ArchiveFacts: Sendable, Codable, Hashable {
         return all.isEmpty ? nil : all.joined(separator: "; ")
     }
 
-    /// Why this replica would not archive as the primary.
+    /// Why this server does not archive as the primary, or would not.
     package var promotionObstacle: String? {
+        if isOffByMistake == true {
+            return "archive_mode is off there, although the cluster has a WAL archive; "
+                + "set archive_mode and archive_command for all nodes with `pgbastion pgconfig set`"
+        }
         guard lacksRepository == true else { return nil }
         return "it could not archive WAL as the primary, because pgBackRest is not set up there; "
             + "run `pgbastion backup setup --ssh` on the primary"

@@ -13,10 +13,14 @@ package struct ArchiveProgress: Sendable, Codable, Hashable {
     package var segmentBytes: UInt64
     /// The number of the first segment that may still have to be archived. Earlier ones are in the archive, or in `gap`.
     package var nextSegment: UInt64
+    /// Nothing is known of the segments before this one, because their primary left no record.
+    package var firstSegment: UInt64?
     /// Segments that a primary could neither archive nor find in the archive, and that no base backup has made dispensable.
     package var gap: Range<UInt64>?
     /// No base backup has been taken since a major upgrade; nil otherwise.
     package var awaitsBackupAfterUpgrade: Bool?
+    /// No base backup has been taken since a primary served without archiving; nil otherwise.
+    package var wasInterrupted: Bool?
     /// The primary's pgBackRest lists a backup of this cluster; nil otherwise.
     package var listsBackups: Bool?
 
@@ -55,6 +59,7 @@ package struct ArchiveProgress: Sendable, Codable, Hashable {
     package var problem: String? {
         let remedy: String = "take a base backup, with pgBackRest by `pgbastion backup --data`"
         if awaitsBackupAfterUpgrade == true { return "the WAL archive has no base backup since the major upgrade; \(remedy)" }
+        if wasInterrupted == true { return "the WAL archive has a gap from the time when the primary did not archive; \(remedy)" }
         guard let gap, let last = gap.last else { return nil }
         return "the WAL archive has a gap from \(name(segment: gap.lowerBound)) to \(name(segment: last)), "
             + "so older base backups cannot be recovered beyond it; \(remedy)"

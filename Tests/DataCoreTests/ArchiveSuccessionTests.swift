@@ -54,6 +54,25 @@ import Testing
         #expect(third.problem == nil)
     }
 
+    @Test func `D46: segments of a primary that left no record do not count as archived`() {
+        var second = progress(of: "b", forks: [20], next: 25)
+        _ = second.succeed(nil)
+        var third = progress(of: "c", forks: [20, 30], next: 40)
+        _ = third.succeed(second)
+        #expect([19, 20, 35].filter { third.covers(name: third.name(segment: $0)) } == [20, 35])
+    }
+
+    @Test func `D46: only a backup on the new timeline makes up for a primary that did not archive`() {
+        var first = progress(of: "a", forks: [], next: 10)
+        first.wasInterrupted = true
+        var second = progress(of: "b", forks: [20], next: 40)
+        _ = second.succeed(first)
+        second.note(backupFile: second.name(segment: 9) + ".00000028.backup", text: backupText(label: "nightly"))
+        #expect(second.problem?.contains("did not archive") == true)
+        second.note(backupFile: second.name(segment: 39) + ".00000028.backup", text: backupText(label: "nightly"))
+        #expect(second.problem == nil)
+    }
+
     @Test func `AG27: a major upgrade needs a new base backup`() {
         var new = progress(of: "a", forks: [30], next: 31, major: 18)
         let inherited: Range<UInt64>? = new.succeed(progress(of: "a", forks: [1], next: 25))

@@ -13,10 +13,14 @@ import Testing
             slot.restartLSN = LSN(1 << 24)
             return slot
         }
-        let positions: [String: LSN] = PhysicalSlotPlan.positions(
-            members: ["a"], permanent: ["consumer"], replica: slots, replayed: LSN(9 << 24), primary: [],
-            archive: ArchiveProgress(primary: "a", server: server, segmentBytes: 1 << 24))
-        #expect(positions == ["a": LSN(3 << 24), "consumer": LSN(9 << 24)])
+        var progress = ArchiveProgress(primary: "a", server: server, segmentBytes: 1 << 24)
+        func positions() -> [String: LSN] {
+            PhysicalSlotPlan.positions(
+                members: ["a"], permanent: ["consumer"], replica: slots, replayed: LSN(9 << 24), primary: [], archive: progress)
+        }
+        #expect(positions() == ["a": LSN(3 << 24), "consumer": LSN(9 << 24)])
+        progress.wasInterrupted = true
+        #expect(positions()["a"] == LSN(9 << 24), "a primary that does not archive would fill the disks")
     }
 
     @Test func `D46: the first node of a cluster from a backup is no candidate until archive_mode is set`() {

@@ -5,7 +5,7 @@ import json
 import pytest
 from Lab import expect
 from Lab.commands import run
-from Lab.loopback import LONG_LEASE, wait
+from Lab.loopback import LONG_LEASE, query, wait
 from Lab.marks import loopback
 from Lab.replication import parse_lsn
 
@@ -129,6 +129,35 @@ def test_gap_is_a_problem_until_a_base_backup(lab):
     primary = cluster.primary()
     base_backup(cluster, primary)
     wait("the backup closes the gap", 120, lambda: not has_gap(primary))
+
+
+def test_node_without_archive_mode_is_a_problem_before_and_after_a_failover(lab):
+    """As one that has joined a cluster whose configuration is in /etc/postgresql."""
+    cluster = lab.cluster(size=2, extra=LONG_LEASE)
+    archive, settings = create_archive(cluster)
+    first, second = cluster.nodes
+    first.initdb("--wal-segsize=1", settings=settings)
+    cluster.start()
+    first.ask("CREATE TABLE marks ()")
+
+    def reports(node, text):
+        return any(text in problem for problem in archive_problems(node))
+
+    query(second.socket, "ALTER SYSTEM SET archive_mode = off")
+    first.pgbastion("node", "restart", second.name, "--yes")
+    wait("status names the replica", 60, lambda: reports(first, "node2: archive_mode is off"))
+    expect("archive_mode is off" in first.pgbastion("switchover", "--yes", check=False).stderr, "the switchover is not refused")
+
+    first.pgbastion("switchover", "--override", "replica.can_take_over", "--confirm", "main")
+    wait("status names the primary", 60, lambda: second.status()["primary"]["name"] == "node2" and reports(second, "archive_mode is off"))
+    lost = finish_segment(second)
+    ledger = second.state / "postgresql/archive-progress.json"
+    wait("the interruption is stored", 30, lambda: json.loads(ledger.read_text()).get("wasInterrupted"))
+    second.pgbastion("pgconfig", "set", "archive_mode=on", "--yes")
+    second.pgbastion("node", "restart", second.name, "--yes")
+    wait(f"status reports the gap at {lost}", 60, lambda: reports(second, "has a gap") and not reports(second, "archive_mode is off"))
+    base_backup(cluster, cluster.primary())
+    wait("the backup closes the gap", 120, lambda: not archive_problems(second))
 
 
 def backup_and_archive(lab):

@@ -11,9 +11,11 @@ extension ArchiveProgress {
     package mutating func succeed(_ known: ArchiveProgress?) -> Range<UInt64>? {
         guard let known, known.systemIdentifier == systemIdentifier else {
             if let known, known.major < major { awaitsBackupAfterUpgrade = true }
+            firstSegment = forkSegment
             return nil
         }
-        (gap, awaitsBackupAfterUpgrade) = (known.gap, known.awaitsBackupAfterUpgrade)
+        (gap, awaitsBackupAfterUpgrade, wasInterrupted) = (known.gap, known.awaitsBackupAfterUpgrade, known.wasInterrupted)
+        firstSegment = known.firstSegment
         // The marks in `archive_status` are true of a timeline that this node wrote itself.
         let isOwn: Bool = known.primary == primary && (known.timeline == timeline || known.timeline == history.last?.timeline)
         return (isOwn ? forkSegment : min(known.nextSegment, forkSegment))..<forkSegment
@@ -45,11 +47,12 @@ extension ArchiveProgress {
             !text.contains("\nLABEL: pgbastion clone\n"), !text.contains("\nLABEL: pgbastion_rehearsal\n")
         else { return }
         awaitsBackupAfterUpgrade = nil
+        if start >= forkSegment { wasInterrupted = nil }
         if let end = gap?.upperBound, start >= end { gap = nil }
     }
 
     /// Whether a primary has archived the segment of this name, or has found it in the archive.
     package func covers(name: String) -> Bool {
-        segment(named: name).map { $0 < nextSegment && gap?.contains($0) != true } ?? false
+        segment(named: name).map { $0 >= firstSegment ?? 0 && $0 < nextSegment && gap?.contains($0) != true } ?? false
     }
 }

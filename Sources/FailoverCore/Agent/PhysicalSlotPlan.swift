@@ -13,12 +13,14 @@ package enum PhysicalSlotPlan {
         members: [String], permanent: [String], replica: [SlotFacts], replayed: LSN, primary: [SlotFacts], archive: ArchiveProgress? = nil
     ) -> [String: LSN] {
         let limit: LSN = min(replayed, primary.carried.filter { $0.walStatus != "lost" }.compactMap(\.restartLSN).min() ?? replayed)
+        // A primary that does not archive never advances, and only a base backup closes its gap.
+        let unarchived: LSN? = archive?.wasInterrupted == true ? nil : archive?.firstUnarchived
         var positions: [String: LSN] = [:]
         for name in members + permanent {
             let original: SlotFacts? = primary.first { $0.name == name && $0.isPhysical }
             let consumed: LSN? = original?.walStatus == "lost" ? nil : original?.restartLSN
             let isPermanent: Bool = !members.contains(name)
-            let target: LSN = min(limit, consumed ?? limit, isPermanent ? limit : archive?.firstUnarchived ?? limit)
+            let target: LSN = min(limit, consumed ?? limit, isPermanent ? limit : unarchived ?? limit)
             guard let own = replica.first(where: { $0.name == name }) else {
                 if isPermanent, original != nil { positions[name] = target }
                 continue

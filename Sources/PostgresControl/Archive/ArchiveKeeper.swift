@@ -31,7 +31,11 @@ actor ArchiveKeeper: ServerComponent {
 
     /// One round of background work. `facts` were read before it, so a segment that is complete in them has its mark.
     func lead(server facts: ServerFacts, archive: ArchiveFacts) async throws(BastionError) {
-        guard archive.isEnabled else { return try ledger.write(nil) }
+        guard archive.isEnabled else {
+            var kept: ArchiveProgress? = archive.isOffByMistake == true ? ledger.read() : nil
+            kept?.wasInterrupted = true
+            return try ledger.write(kept)
+        }
         guard facts.flushLSN != nil, let bytes = await reader.controlData()?.segmentBytes else { return }
         let known: ArchiveProgress? = ledger.read()
         var progress: ArchiveProgress = ArchiveProgress(primary: input.nodeName, server: facts, segmentBytes: bytes)
@@ -111,7 +115,8 @@ actor ArchiveKeeper: ServerComponent {
                 hasAll = false
             }
         }
-        return hasAll
+        // Once the primary has archived WAL of its own, the archive works, and has refused a duplicate.
+        return hasAll || progress.nextSegment > progress.forkSegment
     }
 
     // MARK: - Parts

@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 import Synchronization
 
 /// Adds the latest state of the archiver and of the data backups to the facts, without ever waiting for either.
@@ -22,6 +23,7 @@ final class ArchiveWatch: Sendable {
         var backups: (subject: DataBackupPoller.Subject, facts: DataBackupFacts)?
     }
 
+    private let input: PostgresSettingsInput
     private let session: SQLSession
     private let poller: DataBackupPoller
     private let archiverCheck: BackgroundCheck = BackgroundCheck()
@@ -29,6 +31,7 @@ final class ArchiveWatch: Sendable {
     private let state: Mutex<State> = Mutex(State())
 
     init(input: PostgresSettingsInput) {
+        self.input = input
         session = SQLSession(label: "archiver") { LocalConnection.parameters(input, timeout: input.healthTimeout) }
         poller = DataBackupPoller(input: input)
     }
@@ -41,6 +44,10 @@ final class ArchiveWatch: Sendable {
         // Only a restart changes `archive_mode`.
         if let last, !last.answer.facts.isEnabled {
             facts.archive = last.answer.facts
+            guard let progress = facts.archiveProgress, isOffByMistake(progress: progress, isReplica: running.isInRecovery) else { return }
+            facts.archive?.isOffByMistake = true
+            let obstacle: String? = facts.archive?.promotionObstacle
+            if running.isInRecovery { facts.readiness?.archiveObstacle = obstacle }
             return
         }
         archiverCheck.startIfDue(interval: known.queried == server ? Self.queryInterval : Self.minimumInterval) { [self] in
@@ -64,6 +71,12 @@ final class ArchiveWatch: Sendable {
             guard let found = await poller.pollIfDue(subject) else { return }
             state.withLock { $0.backups = (subject, found) }
         }
+    }
+
+    /// Files in `/etc/postgresql` are not cloned. A replica that only waits for its restart shows that already.
+    private func isOffByMistake(progress: ArchiveProgress, isReplica: Bool) -> Bool {
+        let managed: String? = SettingsText(Files.text(of: input.settingsFile) ?? "").value(of: "archive_mode")
+        return isReplica ? managed == nil : progress.primary != input.nodeName && ["on", "always", nil].contains(managed?.lowercased())
     }
 
     private func query(_ server: Server) async {
