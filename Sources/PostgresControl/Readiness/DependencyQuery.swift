@@ -2,7 +2,7 @@
 ///
 /// - Source: PostgreSQL manual, "Log-Shipping Standby Servers", "ALTER COLLATION" and "Dictionaries".
 struct DependencyQuery: Sendable {
-    /// Limit: databases that are opened, and collations that are tried in each.
+    /// Limit: databases that are opened, and collations that are tried in each. One of every locale, and of every provider, comes first.
     static let maximumDatabases: Int = 100
     private static let maximumCollations: Int = 20
 
@@ -13,6 +13,7 @@ struct DependencyQuery: Sendable {
     var clusterBatch: String {
         let stale: String =
             version.hasDatabaseCollationVersion ? "datcollversion <> pg_database_collation_actual_version(oid)" : "false"
+        let locale: String = version.hasDatabaseCollationVersion ? "datcollate, datcollversion" : "datcollate"
         let places: String = """
             WITH spaces AS (SELECT oid, spcname, CASE oid WHEN 1663 THEN 'base' ELSE
                   format('pg_tblspc/%s/PG_\(version.major)_%s', oid, (pg_control_system()).catalog_version_no) END AS path
@@ -24,7 +25,8 @@ struct DependencyQuery: Sendable {
             \(places) SELECT format('files of tablespace "%s"', spcname) FROM spaces WHERE (pg_stat_file(path, true)).size IS NULL
               UNION ALL SELECT format('files of database "%s"', datname) FROM bases
                 WHERE (pg_stat_file(path || '/PG_VERSION', true)).size IS NULL;
-            \(places) SELECT datname FROM bases WHERE NOT datistemplate ORDER BY oid LIMIT \(Self.maximumDatabases);
+            \(places) SELECT datname FROM bases WHERE NOT datistemplate
+              ORDER BY row_number() OVER (PARTITION BY \(locale) ORDER BY oid), oid LIMIT \(Self.maximumDatabases);
             \(places) SELECT path FROM spaces UNION (SELECT format('%s/%s', s.path, b.oid) FROM spaces s, bases b LIMIT 500)
               UNION SELECT setting || suffix FROM pg_config JOIN (VALUES ('PKGLIBDIR', ''), ('SHAREDIR', '/extension'),
                 ('SHAREDIR', '/tsearch_data')) v (name, suffix) USING (name)
@@ -60,7 +62,8 @@ struct DependencyQuery: Sendable {
         \(defaultCollation) UNION ALL \(Self.extensions) UNION ALL \(Self.dictionaries);
         SELECT DISTINCT probin FROM pg_proc WHERE oid >= 16384 AND prolang = 13 ORDER BY 1 LIMIT 100;
         SELECT collname, oid::regcollation::text AS quoted, oid FROM pg_collation WHERE collprovider IN ('c', 'i') AND oid IN
-          (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass) ORDER BY oid LIMIT \(Self.maximumCollations);
+          (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass)
+          ORDER BY row_number() OVER (PARTITION BY collprovider ORDER BY oid), oid LIMIT \(Self.maximumCollations);
         \(Self.missingFiles)
         """
     }
