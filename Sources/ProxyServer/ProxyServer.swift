@@ -94,6 +94,17 @@ final class ProxyServer: Sendable {
     /// PX16: while no daemon keeps the table current, new sessions wait and existing ones go on.
     func suspendRouting() { board.suspend() }
 
+    /// PX4: only a daemon can tell that a replica keeps up.
+    ///
+    /// - Returns: Whether the sessions on replicas were ended.
+    func endsReplicaSessions(afterSilence silence: Duration) -> Bool {
+        guard let limit = board.policy.settings.replicaMaxAge, silence >= max(limit, RouteBoard.restartHoldLimit) else { return false }
+        everywhere {
+            $0.cutReplicaSessions(reason: "the daemon does not answer, so the replica's data may be older than proxy.replica_max_age")
+        }
+        return true
+    }
+
     /// - Parameter table: It is believed whatever its epoch; nil keeps the one in force.
     func resumeRouting(with table: RoutingTable?) {
         board.lowerEpoch(to: table?.epoch ?? .never)

@@ -53,6 +53,8 @@ package struct ProxySettings: Sendable, Codable, Hashable {
     package var queue: QueueOptions?
     /// What the servers take for the address of a client on loopback.
     package var nodeAddress: IPHost?
+    /// PX4: how long sessions on replicas go on without news from a daemon; nil: their data may be of any age.
+    package var replicaMaxAge: Duration?
 
     package init(bindHosts: [String], primaryPort: Int, replicaPort: Int) {
         self.bindHosts = bindHosts

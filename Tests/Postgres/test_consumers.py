@@ -10,6 +10,7 @@ import signal
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from Lab import Failure, expect
@@ -203,6 +204,29 @@ def test_consumers_wait_for_the_replicas(lab, replace_primary, segments_ahead):
     for read in (story.consumers.subscribed, story.consumers.received):
         wait("the consumer has every acknowledged row", 30, lambda read=read: story.ledger.acknowledged <= set(read()))
         expect(-1 not in read(), "a consumer has a row that the new primary lacks")
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(300)
+def test_changes_read_by_a_function_wait_for_the_replicas(lab):
+    cluster = lab.cluster(size=2, extra=LONG_LEASE + "\nsynchronous: {mode: strict}")
+    first = cluster.nodes[0]
+    first.initdb(settings="wal_level = logical\n")
+    cluster.start()
+    first.through("CREATE TABLE changes (number int)")
+    first.through("SELECT pg_create_logical_replication_slot('changes', 'test_decoding')")
+    wait("commits wait for the replica", 30, lambda: first.ask("SELECT sync_state FROM pg_stat_replication") == "quorum")
+    sender = int(first.ask("SELECT pid FROM pg_stat_replication"))
+    send(sender, signal.SIGSTOP)
+    first.ask("SET synchronous_commit = local; INSERT INTO changes VALUES (1)")
+    with ThreadPoolExecutor() as pool:
+        answer = pool.submit(query, first.proxy, "SELECT data FROM pg_logical_slot_get_changes('changes', NULL, NULL)")
+        has_run = "SELECT pid FROM pg_stat_activity WHERE state = 'idle' AND query LIKE 'SELECT data FROM pg_logical%'"
+        wait("the server has answered", 10, lambda: first.ask(has_run))
+        expect(first.through("SELECT 1") == "1" and not answer.done(), "the client has a change that the replica lacks")
+        send(sender, signal.SIGCONT)
+        expect(any("number[integer]:1" in row[0] for row in answer.result()), "the change is lost")
 
 
 @loopback

@@ -1,12 +1,14 @@
 """PX4, SE13: every node gives the primary's answers, or gives none."""
 
 import shutil
+import signal
 import subprocess
 from contextlib import closing
 
 import pytest
 from Lab import expect
 from Lab.loopback import LONG_LEASE, first_value, query, wait
+from Lab.machine import send
 from Lab.marks import loopback, short
 from Lab.wire import Session, SQLError
 
@@ -53,6 +55,18 @@ def test_replica_port_serves_no_old_data(lab):
         wait("the open session ends", 15, lambda: has_ended(session))
     second.ask("SELECT pg_wal_replay_resume()")
     wait_for_reads(first, second)
+
+
+def test_proxy_without_its_daemon_serves_no_old_data(lab):
+    cluster = lab.cluster(extra=LONG_LEASE)
+    first, second, third = cluster.nodes
+    cluster.start()
+    first.pgbastion("drain", third.name, "--yes")
+    wait_for_reads(third, second)
+    with closing(Session(replica_port(third), user="postgres")) as reader, closing(Session(third.proxy, user="postgres")) as writer:
+        send(third.processes("serve")[0], signal.SIGSTOP)
+        wait("the session on the replica ends", 20, lambda: has_ended(reader))
+        expect(not has_ended(writer), "the session on the primary has ended too")
 
 
 def test_joined_node_gets_the_settings_of_an_adopted_server(lab):

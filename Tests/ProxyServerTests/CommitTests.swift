@@ -53,6 +53,39 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("SELECT data FROM pg_logical_slot_get_changes('s', NULL, NULL)", true), ("select PG_LOGICAL_SLOT_PEEK_BINARY_CHANGES($1)", true),
+        ("SELECT * FROM pg_replication_slots WHERE slot_name = 'my_logical_slot_1'", false), ("SELECT * FROM price_changes", false),
+    ])
+    func `PX19 a function that reads a slot is noticed through any cut of the bytes`(sql: String, reads: Bool) {
+        let query: [UInt8] = Wire.query(sql) + Wire.query("SELECT * FROM price_changes")
+        for cut in 1..<query.count {
+            var state: RelayState = RelayState()
+            for part in [query[..<cut], query[cut...]] { part.withUnsafeBytes { state.noteClientBytes($0) } }
+            #expect(state.slots.readsSlot == reads)
+        }
+    }
+
+    @Test func `PX18 a doubtful commit waits beyond the time limit for replicas that advance`() async throws {
+        let start: ContinuousClock.Instant = .now
+        // The replicas stay 6 s behind.
+        let source: CommitMonitor.Source = { _, answer in
+            let milliseconds: UInt64 = UInt64(start.duration(to: .now).inMilliseconds)
+            answer(.positions(flushed: LSN(6000 + milliseconds), replicated: LSN(milliseconds)))
+        }
+        try await ProxyFixture.run(commits: source) { fixture in
+            fixture.proxy.apply(fixture.table())
+            let client: ProxyClient = try await ProxyClient.connect(fixture.primaryPort)
+            let startup: [UInt8] = Wire.int32(196_608) + Array("user\0alice\0options\0-c client_min_messages=error\0\0".utf8)
+            client.send(Wire.int32(startup.count + 4) + startup)
+            try await client.record.wait("ready") { $0.bytes.ends(with: Wire.ready("I")) }
+            client.record.update { $0.bytes = [] }
+            client.send(Wire.query("insert"))
+            let answer: [UInt8] = try await client.record.wait("the answer", seconds: 30) { !$0.bytes.isEmpty }.bytes
+            #expect(answer.starts(with: Self.done("INSERT 0 1")) && start.duration(to: .now) >= .seconds(6))
+        }
+    }
+
     @Test func `PX19 a logical consumer gets nothing until the replicas have what was flushed when it arrived`() async throws {
         let server: Watched<(asked: UInt64, replicated: UInt64)> = Watched((0, 0))
         let source: CommitMonitor.Source = { _, answer in

@@ -149,6 +149,7 @@ extension NodeConfiguration {
         settings.maxSessions = proxy.maxSessions ?? ProxyCapacity.sessions
         (settings.connectTimeout, settings.drainTimeout) = (proxy.connectTimeout, proxy.drainTimeout)
         settings.deadServerTimeout = proxy.deadServerTimeout
+        settings.replicaMaxAge = proxy.replicaMaxAge == .zero ? nil : proxy.replicaMaxAge
         (settings.switchoverDrainTimeout, settings.movesSessions) = (proxy.switchoverDrainTimeout, proxy.movesSessions)
         var moves: MoveOptions = MoveOptions()
         (moves.roles, moves.databases) = (proxy.movedRoles, proxy.movedDatabases)

@@ -13,6 +13,8 @@ final class CommitGate {
     private static let slowQuery: Duration = .milliseconds(20)
     /// Limit: how long bytes are held without progress: after a cancel request, for a consumer, and otherwise.
     private static let patience: (cancelled: Duration, stream: Duration, other: Duration) = (.seconds(1), .seconds(30), .seconds(5))
+    /// Limit: the same for changes that an SQL function has read. The slot has advanced, so they cannot be read again.
+    private static let patienceForReadChanges: Duration = .seconds(900)
     /// Limit: between two questions; a stream would otherwise ask without a pause.
     private static let pause: (stream: Duration, longest: Duration) = (.milliseconds(10), .milliseconds(100))
 
@@ -36,6 +38,11 @@ final class CommitGate {
     private var held: ByteBuffer = ByteBuffer()
     /// The first held bytes may leave when the replicas have this position.
     private var mark: (extent: Extent, position: LSN)?
+    private var replicated: LSN = .zero
+    /// When something was last released, or the replicas last advanced.
+    private var progressAt: ContinuousClock.Instant = .now
+    /// A question about the held bytes went unanswered, as while a daemon restarts.
+    private var wasUnanswered: Bool = false
     private var deadline: LoopTimer?
     private var delay: Duration = .zero
 
@@ -53,6 +60,7 @@ final class CommitGate {
     var primary: NodeName? { session.phase == .relaying && session.target?.asPrimary == true ? session.target?.backend.node : nil }
 
     private var isQuiet: Bool { isQuietByDefault || session.relay.level.mayHideWarnings }
+    private var readsSlot: Bool { session.relay.slots.readsSlot }
     private var wasCancelled: Bool { cancels.mayContain(key: session.cancelKeys.original, since: cancelCount) }
 
     // MARK: Evidence
@@ -96,21 +104,22 @@ final class CommitGate {
         if let end = findings.warningEnd {
             guard held.readableBytes == 0 else { return giveUp() }
             // In the extended protocol, CommandComplete precedes the commit. A client may believe it before ReadyForQuery.
-            let start: Int = findings.successStart.flatMap { (0..<end).contains($0) ? $0 : nil } ?? end
+            let start: Int = min(findings.successStart ?? end, end)
             write(bytes, upTo: start)
-            session.relay.withheld = .atBoundary
+            session.relay.withheld = start < 0 ? .insideMessage : .atBoundary
             return giveUp()
         }
         guard held.readableBytes == 0 else { return hold(bytes) }
         // A subscription has no timeout until its stream has begun, so the answers before that pass.
-        let data: Int? = isStream ? findings.dataStart : nil
+        let data: Int? = isStream ? findings.dataStart : readsSlot ? 0 : nil
         guard let start = isInDoubt(findings) ? min(findings.successStart ?? 0, data ?? .max) : data, primary != nil else {
             return session.client.write(bytes)
         }
         write(bytes, upTo: start)
         session.relay.withheld = start > 0 || (start == 0 && wasAtBoundary) ? .atBoundary : .insideMessage
         hold(UnsafeRawBufferPointer(rebasing: bytes[max(0, start)...]))
-        restartDeadline()
+        wasUnanswered = false
+        noteProgress()
         scheduleQuestion()
     }
 
@@ -136,11 +145,25 @@ final class CommitGate {
 
     // MARK: Waiting for the replicas
 
-    private func restartDeadline() {
-        deadline?.cancel()
+    private var timeLimit: Duration {
+        if isStream { return Self.patience.stream }
+        if wasCancelled { return Self.patience.cancelled }
+        return readsSlot ? Self.patienceForReadChanges : Self.patience.other + (wasUnanswered ? RouteBoard.restartHoldLimit : .zero)
+    }
+
+    private func noteProgress() {
+        progressAt = .now
         delay = isStream ? Self.pause.stream : .zero
-        let limit: Duration = isStream ? Self.patience.stream : wasCancelled ? Self.patience.cancelled : Self.patience.other
-        deadline = session.host.loop.schedule(after: limit) { [session] in session.gate?.giveUp() }
+        if deadline == nil { checkDeadline() }
+    }
+
+    /// In short steps, because a cancelled timer stays in the loop's queue until it is due.
+    private func checkDeadline() {
+        let left: Duration = timeLimit - progressAt.duration(to: .now)
+        guard left > .zero else { return giveUp() }
+        deadline = session.host.loop.schedule(after: min(left, .seconds(1))) { [session] in
+            if session.phase == .relaying { session.gate?.checkDeadline() }
+        }
     }
 
     /// The closures keep the session alive, which this object does not.
@@ -160,6 +183,8 @@ final class CommitGate {
     private func judge(_ answer: CommitAnswer?, askedFor extent: Extent) {
         switch answer {
         case .positions(let flushed, let replicated)?:
+            // Replicas that lag are waited for as a commit would be. The mark keeps that wait finite.
+            if exchange(&self.replicated, with: replicated) < replicated { progressAt = .now }
             if replicated >= flushed {
                 release(extent)
             } else if let reached = mark, replicated >= reached.position {
@@ -170,10 +195,13 @@ final class CommitGate {
             }
         case .unsupported?: release(extent)
         case .notServing?:
-            // A server does not stop before its consumers have confirmed everything. In a switchover the target gets all WAL, too.
-            guard isStream, session.board.switchoverStage?.isDrained == true else { return giveUp() }
+            // A server does not stop before its consumers have confirmed everything, unless it crashes. In a switchover the target gets
+            // all WAL, too.
+            guard isStream ? session.server?.hasInputEnded == false : readsSlot, session.board.switchoverStage?.isDrained == true else {
+                return giveUp()
+            }
             release(extent)
-        case .sessions?, nil: break
+        case .sessions?, nil: wasUnanswered = true
         }
         guard held.readableBytes == 0 else { return scheduleQuestion() }
         stopDeadline()
@@ -188,6 +216,6 @@ final class CommitGate {
         mark = nil
         session.relay.withheld = extent.isBoundary ? .atBoundary : .insideMessage
         session.server?.isThrottled = session.client.hasBacklog || held.readableBytes >= Self.heldLimit
-        restartDeadline()
+        noteProgress()
     }
 }

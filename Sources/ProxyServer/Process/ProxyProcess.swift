@@ -27,6 +27,8 @@ package final class ProxyProcess {
     private var daemonLeftAt: ContinuousClock.Instant? = .now
     /// nil while the daemon counts as frozen.
     private var daemonHeardAt: ContinuousClock.Instant?
+    /// Since when no daemon has vouched for the replicas; nil once their sessions have ended for that.
+    private var lastNewsAt: ContinuousClock.Instant?
     private var keepsPorts: Bool = true
     private var catchUp: (until: ContinuousClock.Instant, table: RoutingTable)?
     /// The last rules of each server. A daemon that has just started does not know all of them yet.
@@ -49,7 +51,7 @@ package final class ProxyProcess {
     /// Returns when the process should exit.
     package func run() {
         while !isStopping {
-            let isCalm: Bool = daemon != nil && catchUp == nil && server?.listeners.isEmpty == false
+            let isCalm: Bool = daemon != nil && daemonHeardAt != nil && catchUp == nil && server?.listeners.isEmpty == false
             var watched: [pollfd] = [daemon?.descriptor ?? -1, control, signals].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
             poll(&watched, 3, isCalm ? Int32(Self.silenceTimeout.inMilliseconds) : Self.tickMilliseconds)
             // A daemon's last messages count before the next daemon's first.
@@ -71,6 +73,7 @@ package final class ProxyProcess {
             daemonHeardAt = nil
             server?.suspendRouting()
         }
+        if let lastNewsAt, server?.endsReplicaSessions(afterSilence: lastNewsAt.duration(to: .now)) == true { self.lastNewsAt = nil }
         if let away = daemonLeftAt?.duration(to: .now) {
             if !keepsPorts || away >= RouteBoard.restartHoldLimit { retire() }
             // No daemon could find this process again without its socket.
@@ -101,6 +104,7 @@ package final class ProxyProcess {
     private func receive() {
         switch daemon?.receive() {
         case .message(let order, let descriptors):
+            lastNewsAt = .now
             if exchange(&daemonHeardAt, with: .now) == nil, catchUp == nil { server?.resumeRouting(with: nil) }
             carryOut(order, descriptors: descriptors)
         case .unknown, nil: break

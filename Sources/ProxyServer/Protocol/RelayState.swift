@@ -9,6 +9,7 @@ struct RelayState {
     /// ReadyForQuery messages so far.
     private(set) var answerCount: Int = 0
     private(set) var level: MessageLevelWatch = MessageLevelWatch()
+    private(set) var slots: SlotReadWatch = SlotReadWatch()
     /// Set while the client has not got all of the server's bytes that were noted (PX18).
     var withheld: Withheld?
 
@@ -75,6 +76,7 @@ struct RelayState {
         walk.pass(bytes) { kind, body, isLast in
             statements?.noteRequest(kind: kind, piece: body, isLast: isLast)
             if kind != Message.Frontend.copyData { level.note(piece: body, isLast: isLast, isText: kind != Message.Frontend.bind) }
+            if kind == Message.Frontend.query || kind == Message.Frontend.parse { slots.note(piece: body, isLast: isLast) }
             if isLast { noteRequest(kind) }
         }
         client = walk

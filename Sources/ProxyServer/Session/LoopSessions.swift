@@ -83,6 +83,10 @@ final class LoopSessions: @unchecked Sendable {
         }
     }
 
+    func cutReplicaSessions(reason: String) {
+        for session in sessions.values where session.target?.asPrimary == false { session.cut(.fence, .roleChange(reason)) }
+    }
+
     func closeListeners() {
         for acceptor in exchange(&acceptors, with: []) { acceptor.close() }
     }

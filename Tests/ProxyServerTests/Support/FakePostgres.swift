@@ -130,6 +130,7 @@ private final class FakeSession: ChannelInboundHandler {
         case "who": out.writeBytes(Wire.message("D", Array(name.rawValue.utf8)) + Wire.ready("I"))
         case "half": out.writeBytes(Wire.message("D", [1]))
         case "begin": out.writeBytes(Wire.message("C", Array("BEGIN\0".utf8)) + Wire.ready("T"))
+        case "insert": out.writeBytes(Wire.message("C", Array("INSERT 0 1\0".utf8)) + Wire.ready("I"))
         case "bulk":
             let count = Int(query.dropFirst(5)) ?? 0
             out.writeBytes(Wire.message("d", Array(repeating: 7, count: count)) + Wire.ready("I"))
