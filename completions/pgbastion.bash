@@ -213,7 +213,7 @@ _pgbastion_values() {
         'node tag --override') echo 'successor.left synchronous.replicas_left' ;;
         'switchover --override') echo 'replica.caught_up no_long_transaction no_base_backup replica.has_logical_slots replica.can_take_over' ;;
         'failover --override') echo 'replica.can_take_over no_unlogged_data upstream.not_writable' ;;
-        'resume --override') echo 'not_most_recent' ;;
+        'resume --override') echo 'not_most_recent no_unlogged_data' ;;
         'logs --event') echo 'failover health raft auth' ;;
         'standby promote --override') echo 'standby.ready upstream.not_writable' ;;
         'standby demote --override') echo 'upstream.not_diverged no_long_transaction no_base_backup' ;;

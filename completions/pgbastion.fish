@@ -366,7 +366,7 @@ function __pgbastion_values
         case 'failover --override'
             printf '%s\n' 'replica.can_take_over no_unlogged_data upstream.not_writable'
         case 'resume --override'
-            printf '%s\n' 'not_most_recent'
+            printf '%s\n' 'not_most_recent no_unlogged_data'
         case 'logs --event'
             printf '%s\n' 'failover health raft auth'
         case 'standby promote --override'

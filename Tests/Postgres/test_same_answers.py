@@ -60,6 +60,7 @@ def test_replica_port_serves_no_old_data(lab):
 def test_proxy_without_its_daemon_serves_no_old_data(lab):
     cluster = lab.cluster(extra=LONG_LEASE)
     first, second, third = cluster.nodes
+    first.initdb()
     cluster.start()
     first.pgbastion("drain", third.name, "--yes")
     wait_for_reads(third, second)
