@@ -268,15 +268,15 @@ extension SimPostgres {
             encryption.isProven = encryption.isOn
             result.encryption = encryption
         }
+        result.replicas = server.downstreams.filter(\.isOpen).map { stream in
+            var row = StreamingReplica(applicationName: stream.name, state: "streaming", syncState: "quorum")
+            row.flushLSN = LSN(stream.confirmed)
+            row.replayLSN = row.flushLSN
+            row.isEncrypted = sim.plan.encrypts ? true : nil
+            return row
+        }
         guard inRecovery else {
             result.flushLSN = LSN(files.flushedEnd)
-            result.replicas = server.downstreams.filter(\.isOpen).map { stream in
-                var row = StreamingReplica(applicationName: stream.name, state: "streaming", syncState: "quorum")
-                row.flushLSN = LSN(stream.confirmed)
-                row.replayLSN = row.flushLSN
-                row.isEncrypted = sim.plan.encrypts ? true : nil
-                return row
-            }
             if let row = sim.consumer?.statistics(on: server) { result.replicas.append(row) }
             return result
         }
