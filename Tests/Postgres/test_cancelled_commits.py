@@ -80,10 +80,14 @@ def wait_until(primary, sessions, event):
 
 def start_cluster(lab):
     cluster = lab.cluster(extra=LONG_LEASE + "synchronous: {mode: strict}\n")
-    cluster.nodes[0].initdb("-k", settings="max_prepared_transactions = 50\n")
-    cluster.start()
+    first = cluster.nodes[0]
+    first.initdb("-k", settings=first.own_settings + "max_prepared_transactions = 50\n")
+    # Beforehand, because a proxy learns of a role's new default only within 2 s.
+    cluster.run("pg_ctl", "-D", first.data, "-l", first.home / "log", "-w", "start")
     for statement in SCHEMA:
-        cluster.nodes[0].through(statement)
+        first.ask(statement)
+    cluster.run("pg_ctl", "-D", first.data, "-w", "stop")
+    cluster.start()
     return cluster
 
 

@@ -26,7 +26,7 @@ final class CommitGate {
     private let cancels: CancelLog
     private let isStream: Bool
     private var isQuietByDefault: Bool = false
-    private var isSurveyed: Bool = false
+    private(set) var isSurveyed: Bool = false
 
     // Of the requests since the session last had none in flight.
     private var cancelCount: Int = 0
@@ -73,9 +73,10 @@ final class CommitGate {
     }
 
     /// Asked at each survey. A statement is looked at from its second one on, and less often when it has run for a second.
-    func takeSurveyWish() -> Bool {
+    func takeSurveyWish(includesLogin: Bool) -> Bool {
         if session.relay.isInFlight { surveys += 1 } else { surveys = 0 }
-        return !exchange(&isSurveyed, with: true) || (surveys > 1 && (surveys <= 5 || surveys % 5 == 0))
+        let isSlow: Bool = surveys > 1 && (surveys <= 5 || surveys % 5 == 0)
+        return (includesLogin && !exchange(&isSurveyed, with: true)) || isSlow
     }
 
     /// - Parameter processes: Those that the server shows as waiting for the replicas.

@@ -5,8 +5,10 @@ final class CommitMonitor {
     /// Answers once, from any thread; nil if nobody could tell.
     typealias Source = @Sendable (CommitQuestion, _ answer: @escaping @Sendable (CommitAnswer?) -> Void) -> Void
 
-    /// Limit: how often the server's sessions are read, while there are new ones or slow statements.
+    /// Limit: how often the server's sessions are read, while there are slow statements.
     private static let surveyInterval: Duration = .milliseconds(200)
+    /// Limit: the same for the defaults of new sessions. A survey costs more CPU time than a login.
+    private static let loginSurveyInterval: Duration = .seconds(2)
 
     /// As of the last survey.
     private(set) var quiet: [LoginScope] = []
@@ -15,6 +17,7 @@ final class CommitMonitor {
     /// Those who came after the question that is under way, whose answer may be too old for them.
     private var waiting: [CommitQuestion: [(CommitAnswer?) -> Void]] = [:]
     private var isSurveyScheduled: Bool = false
+    private var surveyedAt: ContinuousClock.Instant?
 
     init(host: LoopSessions) { self.host = host }
 
@@ -37,22 +40,24 @@ final class CommitMonitor {
     func scheduleSurvey(isUrgent: Bool = false) {
         guard !isSurveyScheduled else { return }
         isSurveyScheduled = true
-        host?.loop.schedule(after: isUrgent ? .zero : Self.surveyInterval, survey)
+        host?.loop.schedule(after: isUrgent && isLoginSurveyDue ? .zero : Self.surveyInterval, survey)
     }
+
+    private var isLoginSurveyDue: Bool { surveyedAt.map { $0.duration(to: .now) >= Self.loginSurveyInterval } ?? true }
 
     private func survey() {
         guard let host else { return }
         isSurveyScheduled = false
         var servers: Set<NodeName> = []
+        let includesLogins: Bool = isLoginSurveyDue
         for session in host.allSessions {
             guard let gate = session.gate, let server = gate.primary, session.startup?.replication == StartupMessage.Replication.none
             else { continue }
-            if session.relay.isInFlight { scheduleSurvey() }
-            if gate.takeSurveyWish() { servers.insert(server) }
+            if gate.takeSurveyWish(includesLogin: includesLogins) { servers.insert(server) }
+            if session.relay.isInFlight || !gate.isSurveyed { scheduleSurvey() }
         }
         for server in servers {
-            // Keeps the next urgent survey at a distance.
-            scheduleSurvey()
+            surveyedAt = .now
             let question: CommitQuestion = CommitQuestion(server: server, subject: .sessions)
             guard waiting[question]?.isEmpty != false else { continue }
             ask(question) { [self] answer in
