@@ -8,6 +8,12 @@ import Testing
     private static let newSystem: UInt64 = systemID + 1
     private let bench: PolicyBench = PolicyBench()
 
+    init() {
+        let primary: NodeRecord? = state.nodes[name("a")]
+        for node in ["b", "c"] { bench.reports[name(node)]?.facts?.server?.receiver?.port = primary?.postgresPort }
+        for node in ["b", "c"] { bench.reports[name(node)]?.facts?.server?.receiver?.host = primary?.host }
+    }
+
     private var state: ClusterState { bench.cluster.state }
     private var phase: PostgresUpgrade.Phase? { state.postgresUpgrade?.phase }
 
@@ -114,6 +120,30 @@ import Testing
         let decision: PolicyDecision = bench.decide()
         #expect(decision.command == nil && decision.orders.isEmpty)
         bench.cluster.refuses(.startOperation(operation("op", .failover, from: "a", fromToken: 1, ballot: 2)), "AG27")
+    }
+
+    @Test func `AG27 clients are not held while the primary has lost a replica's stream`() {
+        run(until: .prepare)
+        for node in ["a", "b", "c"] { setStage(.prepared, on: node) }
+        bench.reports[name("a")]?.facts?.server?.replicas.removeLast()
+        _ = bench.decide()
+        bench.wait(59_000)
+        #expect(bench.decide().command == nil)
+        bench.wait(1000)
+        bench.step()
+        #expect(phase == .rolledBack && state.postgresUpgrade?.history.last?.detail == "\"c\" does not stream")
+    }
+
+    @Test(arguments: [true, false])
+    func `AG28 unlogged rows end an upgrade unless they were there at its checks`(wereThere: Bool) {
+        bench.reports[name("a")]?.facts?.readiness = Readiness()
+        bench.reports[name("a")]?.facts?.readiness?.unloggedRelations = wereThere ? ["shop.public.carts"] : nil
+        run(until: .hold)
+        bench.reports[name("a")]?.facts?.readiness?.unloggedRelations = ["shop.public.carts"]
+        _ = bench.decide()
+        bench.wait(100)
+        bench.step()
+        #expect(phase == (wereThere ? .stop : .rolledBack))
     }
 
     @Test func `AG27 pg_upgrade waits until every replica has replayed the shutdown checkpoint`() {
