@@ -54,8 +54,9 @@ class UpgradeCluster(Cluster):
         self.edit(str(self.nodes[1].data), str(fixed), nodes=self.nodes[1:2], reload=False)
         self.nodes[1].data = fixed
         first, second, _ = self.nodes
-        settings = "shared_preload_libraries = 'pg_stat_statements'\narchive_mode = on\narchive_command = 'true'\n"
-        first.initdb(f"--waldir={first.home}/wal", settings=first.own_settings + settings)
+        first.initdb(f"--waldir={first.home}/wal", settings=first.own_settings + "shared_preload_libraries = 'pg_stat_statements'\n")
+        # Debian's files are not cloned, and a switchover to a node that does not archive is refused.
+        (first.data / "postgresql.auto.conf").write_text("archive_mode = on\narchive_command = 'true'\n")
         options = ["-o", f"-c config_file={self.adopt_debian_layout()}"] if self.debian_name else []
         self.run("pg_ctl", "-D", first.data, "-l", first.home / "server.log", *options, "-w", "start")
         (first.home / "tablespace").mkdir()
