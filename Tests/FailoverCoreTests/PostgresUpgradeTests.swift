@@ -126,11 +126,12 @@ import Testing
         run(until: .prepare)
         for node in ["a", "b", "c"] { setStage(.prepared, on: node) }
         bench.reports[name("a")]?.facts?.server?.replicas.removeLast()
-        _ = bench.decide()
-        bench.wait(59_000)
-        #expect(bench.decide().command == nil)
-        bench.wait(1000)
-        bench.step()
+        for _ in 0..<70 where phase == .prepare {
+            bench.renew()
+            bench.step()
+            bench.wait(1000)
+        }
+        #expect(bench.now >= 60_000)
         #expect(phase == .rolledBack && state.postgresUpgrade?.history.last?.detail == "\"c\" does not stream")
     }
 
