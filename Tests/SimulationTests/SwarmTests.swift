@@ -63,6 +63,8 @@ import Testing
             (733, "SE12: an ordered failover without a provable candidate waited without a hint"),
             (759, "SE12: a replica was reverted after its pledge, and promoted on the strength of it"),
             (1605, "AG27: an upgrade stopped the primary while a replica's connection to it was lost"),
+            (6074, "AG29: a node reinit whose rewind had failed never ended, and the node stayed stopped"),
+            (6437, "CS8: a restart beside a node reinit made the node clone again and again"),
             (1009, "AG27: the checker took an upgrade for undisturbed, although the end of an earlier fault killed the primary's daemon"),
             (1025, "AG26: a former primary that was not rewound kept its slots, although the consumer had read from its successor"),
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),

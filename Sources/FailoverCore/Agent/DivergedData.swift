@@ -34,6 +34,14 @@ struct DivergedData: Sendable {
         return "AG29: it is a delayed replica (recovery_min_apply_delay = \(delay)) that has diverged, and holds an older state; \(way)"
     }
 
+    /// Why `node reinit` has failed on data that the node neither starts nor replaces by itself; nil if it may still succeed.
+    static func finalError(memory: AgentMemory, _ c: AgentContext) -> String? {
+        let failures: FailureStreak = memory.directives.failures
+        guard let error = failures.copyError, !failures.isCopyErrorTransient, c.facts?.unfinishedJob == nil, let stopped = memory.stopped
+        else { return nil }
+        return DivergedData(stopped: stopped, c).objection(memory: memory) == nil ? nil : error
+    }
+
     /// The failover that left it behind was not proven lossless.
     var mayHoldAcknowledgedCommits: Bool {
         guard let fork else { return false }

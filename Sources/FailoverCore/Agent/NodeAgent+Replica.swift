@@ -248,7 +248,7 @@ extension NodeAgent {
     }
 
     private func reinitializationError(_ c: AgentContext) -> String? {
-        if let error: String = memory.directives.failures.persistentError { return error }
+        if let error: String = memory.directives.failures.persistentError ?? DivergedData.finalError(memory: memory, c) { return error }
         guard memory.directives.hasReinitialized, c.guardStatus?.postmasterPID == nil, let refusal: StartRefusal = c.facts?.refusal,
             refusal.count >= memory.directives.earlierRefusals + 2
         else { return nil }

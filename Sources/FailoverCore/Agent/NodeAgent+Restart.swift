@@ -8,7 +8,7 @@ extension NodeAgent {
     /// nil: nothing is left to do here but what the ordinary rows do.
     mutating func restart(_ c: AgentContext) -> [AgentStep]? {
         let mine = c.state.directives.first { $0.targetNode == c.me && $0.isOpen && $0.type == .restart && !UnloggedStop.isRecord($0) }
-        guard let directive = mine, c.leaderReport != nil, !memory.directives.hasResult(id: directive.id) else { return nil }
+        guard let directive = mine, c.leaderReport != nil, memory.directives.mayRestart(id: directive.id) else { return nil }
         guard directive.token == c.state.primary?.token ?? .never else {
             memory.directives.report(id: directive.id, error: "D36: another node was promoted meanwhile")
             return nil

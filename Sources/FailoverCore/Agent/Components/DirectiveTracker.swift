@@ -11,6 +11,7 @@ struct DirectiveTracker: Sendable {
     private(set) var failures: FailureStreak = FailureStreak()
     /// The clone or rewind of `running` has begun.
     private(set) var hasReinitialized: Bool = false
+    private var reinitialization: String?
     /// Starts that PostgreSQL had refused before that.
     private(set) var earlierRefusals: Int = 0
     /// `running` is the CHECKPOINT of a switchover. Other directives are not completed by a checkpoint.
@@ -54,12 +55,17 @@ struct DirectiveTracker: Sendable {
 
     mutating func beginReinitialization(id: String) {
         begin(id: id)
-        hasReinitialized = false
+        (reinitialization, hasReinitialized) = (id, false)
     }
 
     mutating func noteCopyStarted(refusals: Int) { (hasReinitialized, earlierRefusals) = (true, refusals) }
 
     // MARK: RESTART
+
+    /// It waits for a running reinitialization, which would begin again each time that the two took turns.
+    func mayRestart(id: String) -> Bool {
+        !hasResult(id: id) && (running.map { $0 != reinitialization || hasResult(id: $0) } ?? true)
+    }
 
     /// True once for each directive: a checkpoint makes the stop short.
     mutating func takeCheckpointBeforeRestart(id: String) -> Bool { exchange(&checkpointedRestart, with: id) != id }
