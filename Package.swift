@@ -11,8 +11,8 @@ let common: [SwiftSetting] = [
 ]
 /// What is shipped is what the tests are linked with: they see into it in release builds too.
 let strict = common + [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
-/// Tests run once for each time they are compiled.
-let quick = common + [.unsafeFlags(["-Onone", "-gnone"], .when(configuration: .release))]
+/// Tests run once for each time they are compiled. SwiftPM puts its `-g` last, so only the frontend can be told otherwise.
+let quick = common + [.unsafeFlags(["-Onone", "-Xfrontend", "-gnone"], .when(configuration: .release))]
 /// The pure core is optimised in debug builds as well: the simulator runs thousands of cluster-minutes through it. For `make demo` and
 /// `make check`, optimising would take longer than it saves.
 let isBrief = Context.environment["PGBASTION_DEMO"] != nil || Context.environment["PGBASTION_TARGETS"] != nil
@@ -72,7 +72,8 @@ let package = Package(
         .target(
             name: "RunbookHost",
             dependencies: [
-                "AccessRules", "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "Diagnostics", "Digests", "FailoverCore",
+                "AccessRules", "BackupArchive", "Backups", "CLinux", "ClusterModel", "ConfigFiles", "Diagnostics", "Digests",
+                "FailoverCore",
                 "HTTPAPI", "Host", "LocalNode", "LocalSandbox", "Operations", "PatroniMigration", "PostgresControl", "RaftCore", "RaftIO",
                 "Recovery", "Runbooks",
             ],

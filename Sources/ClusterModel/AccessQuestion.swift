@@ -4,13 +4,14 @@ package enum AccessQuestion: Sendable, Codable, Hashable {
     case cluster
     /// The node's rules in force beside these; nil: beside the cluster's. `asksServer`: PostgreSQL checks them too.
     case compare(AccessText?, asksServer: Bool)
-    /// Answers when the node has applied at least this version, and this enforcement.
-    case apply(version: UInt64, isEnforced: Bool?)
+    /// Answers when the node has applied at least this version.
+    case apply(version: UInt64)
     case test(LoginQuestion)
     case refusals
 }
 
 package enum AccessAnswer: Sendable, Codable, Hashable {
+    /// `isEnforced` is false only from 1.2.0.
     case cluster(AccessRulesRecord?, isEnforced: Bool)
     case comparison(RuleComparison)
     case applied
@@ -26,6 +27,15 @@ package struct RuleLines: Sendable, Codable, Hashable {
     package init(hba: [String], ident: [String]) {
         self.hba = hba
         self.ident = ident
+    }
+
+    /// The same rules: a line that repeats an earlier one decides nothing.
+    package var withoutDuplicates: RuleLines {
+        func distinct(_ lines: [String]) -> [String] {
+            var seen: Set<String> = []
+            return lines.filter { seen.insert($0).inserted }
+        }
+        return RuleLines(hba: distinct(hba), ident: distinct(ident))
     }
 }
 
@@ -96,12 +106,13 @@ package struct LoginAnswer: Sendable, Codable, Hashable {
     }
 }
 
-/// How often one node's proxy has refused one client since its daemon started, or would have.
+/// How often one node's proxy has refused one client since its daemon started.
 package struct RefusalCount: Sendable, Codable, Hashable {
     package var address: String
     package var user: String
     package var database: String
     package var reason: String
+    /// false only from 1.2.0, which has let the client in.
     package var isEnforced: Bool
     package var count: Int
     /// RFC 3339.

@@ -41,6 +41,10 @@ package struct AccessFacts: Sendable, Codable, Hashable {
     package var digest: String?
     /// Of the operator's rules alone, which should be the same on every node.
     package var rulesDigest: String?
+    /// Of those rules without duplicate lines; nil from 1.2.0.
+    package var distinctRulesDigest: String?
+    /// Of the cluster's rules that those in force came from; nil if there is none, and from 1.2.0.
+    package var version: UInt64?
     /// Why the files, or the cluster's rules, are not in force.
     package var problem: String?
 
@@ -49,17 +53,28 @@ package struct AccessFacts: Sendable, Codable, Hashable {
         self.rulesDigest = rulesDigest
         self.problem = problem
     }
+
+    /// Duplicate lines do not count. With 1.2.0, which reports only `rulesDigest`, its own do, unless the other server has them too.
+    package func hasOtherRules(than other: AccessFacts) -> Bool {
+        guard let own = rulesDigest, let theirs = other.rulesDigest, own != theirs else { return false }
+        return distinctRulesDigest ?? own != other.distinctRulesDigest ?? theirs
+    }
+
+    /// Whether two servers have different rules that will not become equal by loading this version of the cluster's.
+    package func differs(from other: AccessFacts, underVersion current: UInt64) -> Bool {
+        hasOtherRules(than: other) && [self, other].allSatisfy { $0.version ?? current == current || $0.problem != nil }
+    }
 }
 
 /// What `doctor` learns of a node's access rules.
 package struct AccessDiagnosis: Sendable, Codable, Hashable {
-    package var isEnforced: Bool
-    /// The `trust` and `ident` rules in force here that match a member's address.
+    /// These two never change; 1.2.0 decodes them.
+    package var isEnforced: Bool = true
     package var passwordlessRules: [String] = []
     /// The nodes whose rules differ from this one's.
     package var differingNodes: [NodeName] = []
     package var problem: String?
     package var proxyEffects: ProxyEffects?
 
-    package init(isEnforced: Bool) { self.isEnforced = isEnforced }
+    package init() {}
 }

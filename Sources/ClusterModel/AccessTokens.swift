@@ -1,6 +1,6 @@
 /// What a bearer token may do; each role includes those before it.
 package enum TokenRole: String, Sendable, Codable, Hashable, CaseIterable, Comparable {
-    /// Reads, when `api.protect_reads` closes them.
+    /// Reads.
     case read
     /// Every reversible and disruptive operation.
     case operate
@@ -20,6 +20,9 @@ package enum TokenRole: String, Sendable, Codable, Hashable, CaseIterable, Compa
 
 /// A named token as people see it: never its value, nor the digest of it.
 package struct TokenView: Sendable, Codable, Hashable {
+    /// Of a token that a restore has brought back.
+    package static let disabledFingerprint: String = "disabled"
+
     package var name: String
     package var role: TokenRole
     package var createdAt: String

@@ -21,8 +21,10 @@ package struct ArchiveFacts: Sendable, Codable, Hashable {
     package var usesPgBackRest: Bool = false
     /// nil until pgBackRest has answered.
     package var dataBackup: DataBackupFacts?
-    /// On the primary: `ArchiveProgress.problem`.
+    /// On the primary: `ArchiveProgress.problem`, or why else the archive does not lead to the present.
     package var gap: String?
+    /// On the primary: the newest periods of this major version; nil until the repositories' WAL has been listed.
+    package var recoverable: [RecoverablePeriod]?
     /// On the primary: the WAL before this position has been archived, apart from `gap`.
     package var archivedEnd: LSN?
     /// On a replica whose pgBackRest is missing, or does not find the backups that the primary's does; nil otherwise.
@@ -77,12 +79,18 @@ package struct DataBackupFacts: Sendable, Codable, Hashable {
     package var newest: Backup?
     /// Why a repository could not be read.
     package var error: String?
+    /// The numbers of the repositories without a backup, if another has one; nil otherwise.
+    package var emptyRepositories: [Int64]?
+
+    /// Every repository was read, and none has less than the others.
+    package var isComplete: Bool { error == nil && emptyRepositories == nil }
 
     /// pgBackRest is not installed, or has read its repositories and found no backup. One that is unreachable may come back.
     package var findsNothing: Bool { newest == nil && (error?.contains("env: ") ?? true) }
 
-    package init(newest: Backup? = nil, error: String? = nil) {
+    package init(newest: Backup? = nil, error: String? = nil, emptyRepositories: [Int64]? = nil) {
         self.newest = newest
         self.error = error
+        self.emptyRepositories = emptyRepositories
     }
 }

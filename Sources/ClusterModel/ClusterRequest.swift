@@ -61,7 +61,6 @@ package enum ClusterRequest: Sendable, Codable, Hashable {
     case finalizeUpgrade
     /// nil: the cluster has no rules any more. The text was checked by the nodes before.
     case setAccessRules(AccessText?, expectedVersion: UInt64?)
-    case enforceAccessRules(Bool)
     case rotateSecrets(RotationStep)
     case upgradePostgres(PostgresUpgradeRequest)
 }
@@ -71,7 +70,7 @@ package enum ReinitializeMethod: String, Sendable, Codable, Hashable, CaseIterab
 /// Who asked, and how the request is recognised again.
 package struct RequestMetadata: Sendable, Codable, Hashable {
     package var requestID: RequestID
-    /// The same key within 7 days returns the first outcome (Q10).
+    /// The same key again returns the first outcome (Q10).
     package var idempotencyKey: RequestID?
     /// `uid 0 (root) over unix socket`, `token admin from 127.0.0.1`, ...
     package var actor: String

@@ -146,10 +146,13 @@ extension CopyMethod {
     /// Values that look like secrets: everybody on the machine can read them while the program runs, and no log may have them.
     package var secrets: [String] { Redactor.secrets(inArguments: command) }
 
-    /// `text` without the secrets of the arguments.
-    package func hidingSecrets(_ text: String, by mark: String = "(hidden)") -> String {
-        secrets.sorted { $0.utf8.count > $1.utf8.count }.reduce(text) { text, secret in
-            text.split(separator: secret, omittingEmptySubsequences: false).joined(separator: mark)
+    /// It is one of `preset`, whose source is a plain word, and so no `FreeText`.
+    package var isPreset: Bool {
+        let options: [String] = command.map { String($0.drop { $0 != "=" }.dropFirst()) }
+        let logins: [String] = command.dropFirst(3).prefix(1).flatMap { login in [login] + command.map { "\(login)/\($0)" } }
+        let sources: [String] = (options + logins).filter { $0.allSatisfy { FreeText.isNameCharacter($0) || "/@".contains($0) } }
+        return ([nil] + sources.map { Optional($0) }).contains { source in
+            CopyMethod.preset(name, source: source).map { $0.command == command && $0.restoreCommand == restoreCommand } ?? false
         }
     }
 }

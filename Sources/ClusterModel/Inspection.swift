@@ -31,6 +31,8 @@ package enum Inspection: Sendable, Codable, Hashable {
     case repairArchive(isDryRun: Bool)
     case access(AccessQuestion)
     case rotation(RotationQuestion)
+    case verify(VerificationOrder)
+    case cancelVerification
 
     package var name: String {
         switch self {
@@ -51,6 +53,8 @@ package enum Inspection: Sendable, Codable, Hashable {
         case .repairArchive: "archive.repair"
         case .access: "hba"
         case .rotation: "secrets.rotate"
+        case .verify: "verify"
+        case .cancelVerification: "verify.cancel"
         }
     }
 }
@@ -74,6 +78,7 @@ package enum InspectionReply: Sendable, Codable, Hashable {
     case steps([String])
     case access(AccessAnswer)
     case rotation(RotationStatus)
+    case verification(Verification)
 }
 
 /// An entry of the Raft log as an operator may see it: what it does, never its values.

@@ -14,11 +14,15 @@ package struct SlotCopy: Sendable, Codable, Hashable {
     package var state: State
     /// Why it is not ready, or why the last attempt failed.
     package var reason: String?
+    /// It settles only for a failover: a switchover learns where the consumer stopped, and advances the copy there.
+    package var sufficesForSwitchover: Bool?
     package init(_ name: String, _ state: State, reason: String? = nil) {
         self.name = name
         self.state = state
         self.reason = reason
     }
+
+    package var isReadyForSwitchover: Bool { state == .ready || sufficesForSwitchover == true }
 }
 
 /// A slot that the configuration asks for: made on each new primary that lacks it, and never removed.

@@ -127,6 +127,8 @@ package struct ConfigurationFacts: Sendable, Codable, Hashable {
     package var values: [ConfigurationValue] = []
     /// Those of `values` that should be the same on all nodes.
     package var clusterWide: [ConfigurationValue] = []
+    /// Of the free text that `values` hide, by key; nil from 1.2.0. Never shown.
+    package var freeTextDigests: [String: String]?
     /// Keys of the file whose value a running daemon does not have yet.
     package var notApplied: [String] = []
     package var hasToken = false
@@ -193,6 +195,8 @@ package struct BackupFacts: Sendable, Codable, Hashable {
     package var dataMaxAgeSeconds: Double?
     /// `backup.retention.min_redundancy`
     package var minRedundancy: Int?
+    /// Why no recovery kit opens the backups.
+    package var kitProblem: String?
     package init() {}
 }
 
@@ -274,8 +278,6 @@ package struct PeerDial: Sendable, Codable, Hashable {
     /// The other clock minus this one.
     package var clockOffsetSeconds: Double?
     package var version: String?
-    /// Both nodes proved the cluster's secret on every connection between them; nil: it did not answer.
-    package var isProven: Bool?
     package init(name: NodeName?, address: String) {
         self.name = name
         self.address = address

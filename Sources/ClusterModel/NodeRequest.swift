@@ -40,6 +40,10 @@ package enum NodeRequest: Sendable, Codable, Hashable {
     case incarnation
     /// The node runs `backup create` with these options, each `NAME` or `NAME=VALUE`, and answers with its JSON output.
     case storeBackup(options: [String])
+    /// The same for `backup list`, of its own locations.
+    case listBackups(includesAll: Bool)
+    /// What pgBackRest's repositories hold. Without `rereads`, older WAL may be listed from memory.
+    case listDataBackups(rereads: Bool)
 
     /// For logs: which kind of request it is.
     package var name: String {
@@ -56,6 +60,8 @@ package enum NodeRequest: Sendable, Codable, Hashable {
         case .restartDaemon: "restart_daemon"
         case .incarnation: "incarnation"
         case .storeBackup: "store_backup"
+        case .listBackups: "list_backups"
+        case .listDataBackups: "list_data_backups"
         case .diagnose: "diagnose"
         case .mintToken: "mint_token"
         case .announceAddress: "announce_address"
@@ -80,6 +86,7 @@ package enum NodeReply: Sendable, Codable, Hashable {
     case diagnosis(NodeDiagnosis)
     case token(MintedToken)
     case inspected(InspectionReply)
+    case dataBackups(DataInventory)
 
     /// The answer of a kind that was not asked for.
     package static func mismatch(_ request: NodeRequest) -> BastionError {

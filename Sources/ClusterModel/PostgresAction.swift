@@ -16,8 +16,8 @@ package enum PostgresAction: Sendable, Codable, Hashable {
     /// Member slots: create those missing, and drop those of `drop` (AG20).
     case ensureSlots(keep: [String], drop: [String])
     /// AG26, on a running replica: bring its logical slots to where those of `primary` are. The outcome says how each one stands.
-    /// `coveredBy`: the slot on the primary through which this replica's WAL comes.
-    case carrySlots(from: PostgresEndpoint, coveredBy: String)
+    /// `coveredBy`: the slot on the primary through which this replica's WAL comes. `via`: its upstream, if it cascades.
+    case carrySlots(from: PostgresEndpoint, coveredBy: String, via: PostgresEndpoint? = nil)
     /// AG26, on a stopped replica: copy these logical slots from `primary`; the next start finds them.
     case copySlots(from: PostgresEndpoint, [String])
     /// Before a promotion: remove copies of logical slots that are not ready, and end what still works on the others. After one: remove

@@ -21,6 +21,8 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     /// For how long the postmaster has been stopped by a signal while a connection waited for it, whatever its sessions do. nil while
     /// it works.
     package var stoppedMilliseconds: Int64?
+    /// DE12; nil while logins work, or fail for a reason that is not the server's own.
+    package var loginRefusal: LoginRefusal?
     /// Of a server that runs and accepts no session yet; nil otherwise.
     package var startup: StartupFacts?
     /// nil while no recovery or checkpoint advances, and on a replica that streams.
@@ -71,20 +73,24 @@ package struct PostgresFacts: Sendable, Codable, Hashable {
     /// Limit: a pause of a second or two is nobody's business (D63).
     package static let longestPause = Duration.seconds(3)
 
-    /// DE3: sessions that are open may go on, and nobody new gets in.
-    package var refusesSessions: Bool {
+    /// DE3, DE12: sessions that are open may go on, and nobody new gets in.
+    package var refusesSessions: Bool { isPostmasterStopped || loginRefusal?.isPersistent == true }
+
+    /// DE3: by a signal, and for longer than a pause.
+    package var isPostmasterStopped: Bool {
         stoppedMilliseconds.map { Duration.milliseconds($0) >= PostgresFacts.longestPause } ?? false
     }
 
     /// Its postmaster cannot hear that it is to stop.
     package var ignoresStop: Bool {
-        refusesSessions || stillMilliseconds.map { Duration.milliseconds($0) >= .seconds(2) } ?? false
+        isPostmasterStopped || stillMilliseconds.map { Duration.milliseconds($0) >= .seconds(2) } ?? false
     }
 
     /// Why clients cannot use this server; nil while they can.
     package var outage: String? {
         if server == nil { return sqlError ?? "PostgreSQL does not run" }
-        return refusesSessions ? "the postmaster was stopped by a signal; no new connection is answered" : nil
+        if isPostmasterStopped { return "the postmaster was stopped by a signal; no new connection is answered" }
+        return refusesSessions ? loginRefusal?.text : nil
     }
 }
 
@@ -245,8 +251,6 @@ package struct EncryptionFacts: Sendable, Codable, Hashable {
     package var isProven = false
     /// Why the last attempt failed.
     package var problem: String?
-    /// It shows the certificate that the node made: nobody asked for TLS between this server and its clients.
-    package var isForMembers: Bool?
     package init(isOn: Bool) { self.isOn = isOn }
 }
 
@@ -281,6 +285,8 @@ package struct StreamingReplica: Sendable, Codable, Hashable {
     package var replayLagSeconds: Double?
     /// Of streams that the access rules for members admit; nil for others, and when the reader does not say.
     package var isEncrypted: Bool?
+    /// SW1; nil when the reader does not say.
+    package var sender: WALSenderFacts?
     package init(applicationName: String, state: String, syncState: String) {
         self.applicationName = applicationName
         self.state = state

@@ -41,6 +41,11 @@ package enum PostgresParameterRules {
     }
 
     /// Whether the cluster state can hold `name` from `FeatureLevel.settingScopes` on.
+    package static func isStorable(name: String) -> Bool {
+        isName(name) && [.cluster, .privileged].contains(SettingScope(inClusterState: name))
+    }
+
+    /// Whether `name` can be set for the whole cluster, with an override if need be.
     package static func isManageable(name: String) -> Bool { isName(name) && [.cluster, .privileged].contains(SettingScope(name: name)) }
 
     /// The settings that need an override and that `SpellingRule` allows as well.
@@ -59,7 +64,9 @@ package enum PostgresParameterRules {
         let refused = (set.sorted() + unset.sorted()).compactMap { name -> FailedCheck? in
             let bypassesWait: Bool = name == SynchronousCommit.name && SynchronousCommit.bypassesWait(value: values[name])
             guard let refusal = bypassesWait ? values[name].map(SynchronousCommit.danger) : refusal(of: name) else { return nil }
-            guard isManageable(name: name) else { return FailedCheck(id: id, path: name, actual: refusal) }
+            // What an earlier release has stored can be unset.
+            let isPossible: Bool = set.contains(name) ? isManageable(name: name) : isStorable(name: name)
+            guard isPossible else { return FailedCheck(id: id, path: name, actual: refusal) }
             guard set.contains(name), !overrides.contains(id) else { return nil }
             return FailedCheck(id: id, path: name, actual: refusal, overridable: true)
         }

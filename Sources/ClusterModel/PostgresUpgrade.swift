@@ -7,9 +7,9 @@ package struct PostgresUpgrade: Sendable, Codable, Hashable {
     package enum Phase: String, Sendable, Codable, Hashable, CaseIterable {
         /// The servers run a checkpoint, and the primary runs `initdb`.
         case prepare
-        /// The proxies hold new sessions and let open transactions end.
+        /// The proxies hold new sessions and let open transactions end. Then the primary shuts down.
         case hold
-        /// The primary shuts down, and every replica replays its shutdown checkpoint.
+        /// Every replica replays the primary's shutdown checkpoint.
         case stop
         /// `pg_upgrade` runs on the primary, whose new server then starts as a standby.
         case convert
@@ -75,6 +75,14 @@ package struct PostgresUpgrade: Sendable, Codable, Hashable {
         self.token = token
         self.oldSystemIdentifier = oldSystemIdentifier
     }
+
+    /// AG28: the operator has accepted the loss of unlogged data.
+    ///
+    /// A member of feature level 5 would drop another field from its snapshots, so this is kept under a name that no slot can have.
+    package var discardsUnloggedData: Bool { expendableSlots?.contains(Self.unloggedData) == true }
+    package mutating func discardUnloggedData() { expendableSlots = (expendableSlots ?? []) + [Self.unloggedData] }
+    package var expendableSlotNames: [String] { (expendableSlots ?? []).filter { $0 != Self.unloggedData } }
+    private static let unloggedData: String = "unlogged data"
 
     package var participants: [NodeName] { [primary] + replicas + [retained].compactMap { $0 } }
     package var isRollingBack: Bool { phase == .undo || phase == .rolledBack }

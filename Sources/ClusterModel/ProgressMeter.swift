@@ -5,13 +5,11 @@ package struct ProcessSample: Sendable, Hashable {
     /// `R` runs, `D` waits for a disk, `S` sleeps, `T` was stopped.
     let state: Character
     /// Read and written, including the page cache.
-    let bytes: UInt64
+    package let bytes: UInt64
     /// Changes whenever the process is scheduled.
     let schedule: String
     /// It sleeps until something happens, such as the arrival of WAL; false also if the kernel does not say.
     let waitsOnLatch: Bool
-    /// True of the checkpointer, and of no backend.
-    package let ignoresTermination: Bool
 
     /// nil if the process has ended.
     ///
@@ -19,10 +17,8 @@ package struct ProcessSample: Sendable, Hashable {
     package init?(read: (String) -> String) {
         let stat: String = read("stat")
         guard let nameEnd: String.Index = stat.lastIndex(of: ")") else { return nil }
-        let fields: [Substring] = stat[nameEnd...].dropFirst().split(separator: " ")
-        guard fields.count > 30, let state: Character = fields[0].first, let ignored: UInt64 = UInt64(fields[30]) else { return nil }
+        guard let state: Character = stat[nameEnd...].dropFirst(2).first else { return nil }
         self.state = state
-        ignoresTermination = ignored & (1 << 14) != 0
         schedule = read("schedstat")
         let channel: String = read("wchan")
         waitsOnLatch = channel.hasPrefix("ep_poll") || channel.hasPrefix("do_epoll")

@@ -3,14 +3,46 @@ package enum ProxyTLSMode: String, Sendable, Hashable, Codable, CaseIterable { c
 
 /// How far a proxy's sessions have come in a switchover (PX14).
 package struct SwitchoverStage: Sendable, Hashable, Codable {
+    /// What happens while the clients still work.
+    package struct Preparation: Sendable, Hashable, Codable {
+        /// Those that have a connection to the target.
+        package var sessions: Int = 0
+        /// When the work last advanced, since the switchover began.
+        package var progressSeconds: Int = 0
+        /// The sessions that can move have been read.
+        package var isPrepared: Bool = false
+        /// The last step before the hold is done, or would have nothing to do: long transactions end, and idle sessions leave the primary.
+        package var isReleased: Bool = false
+
+        package init() {}
+    }
+
     /// The operation's.
     package var id: String
-    /// False: the sessions that can move are prepared. True: no transaction is open any more.
+    /// No transaction is open any more.
     package var isDrained: Bool
+    /// nil once it is drained, and from a proxy of version 1.2.0, which reports only when its sessions are prepared.
+    package var preparation: Preparation?
 
-    package init(id: String, isDrained: Bool) {
+    package init(id: String, isDrained: Bool, preparation: Preparation? = nil) {
         self.id = id
         self.isDrained = isDrained
+        self.preparation = preparation
+    }
+
+    /// The stage of a proxy that has these parts; nil unless all are in the same switchover, and all or none are drained.
+    package init?(merging parts: [SwitchoverStage]) {
+        guard let first = parts.first, parts.allSatisfy({ $0.id == first.id && $0.isDrained == first.isDrained }) else { return nil }
+        self.init(id: first.id, isDrained: first.isDrained)
+        for part in parts.compactMap(\.preparation) {
+            var merged: Preparation = part
+            if let other = preparation {
+                merged.sessions += other.sessions
+                merged.progressSeconds = max(part.progressSeconds, other.progressSeconds)
+                (merged.isPrepared, merged.isReleased) = (part.isPrepared && other.isPrepared, part.isReleased && other.isReleased)
+            }
+            preparation = merged
+        }
     }
 }
 
@@ -18,12 +50,19 @@ package struct SwitchoverStage: Sendable, Hashable, Codable {
 package struct ProxyReport: Sendable, Hashable, Codable {
     /// The last stage that all its sessions have reached.
     package var stage: SwitchoverStage?
+    /// The last that it has told, which may be on the way to the first stage. A leader of version 1.2.0 would take that for reached.
+    package var progress: SwitchoverStage?
     /// Its sessions need the first stage.
     package var movesSessions: Bool
 
     package init(stage: SwitchoverStage?, movesSessions: Bool) {
         self.stage = stage
         self.movesSessions = movesSessions
+    }
+
+    package mutating func note(_ told: SwitchoverStage) {
+        progress = told
+        if told.preparation?.isPrepared != false { stage = told }
     }
 }
 

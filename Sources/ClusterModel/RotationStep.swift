@@ -13,7 +13,7 @@ package enum RotationQuestion: Sendable, Codable, Hashable {
     case adopt(generation: UInt64, isFinished: Bool)
     /// Terminates the sessions of the service roles, except the members' replication streams.
     case terminateServiceSessions
-    /// Writes `api.auth_token_file`; a reload puts it to use. Only for a node whose status has `canReplaceToken`.
+    /// Stores the new API token; a reload puts it to use. Only for a node whose status has `canReplaceToken`.
     case replaceToken(String)
 }
 
@@ -23,11 +23,11 @@ package struct RotationStatus: Sendable, Codable, Hashable {
     package var generation: UInt64 = 0
     /// It has begun but not finished, and no node was removed since.
     package var canResume: Bool = false
-    /// SHA-256 of each cluster secret that this node accepts from its configuration. Only for the Raft leader.
+    /// SHA-256 of each configured secret that this node accepts on the Raft port. Only for the Raft leader.
     package var configuredDigests: [String] = []
     /// `raft.tls_enabled`: certificates take the place of the cluster secret.
     package var usesCertificates: Bool = false
-    /// The daemon may write its API token's file. This and the rest are nil from older versions.
+    /// The daemon can replace its API token. This and the rest are nil from older versions.
     package var canReplaceToken: Bool?
     /// SHA-256 of the API token.
     package var tokenDigest: String?

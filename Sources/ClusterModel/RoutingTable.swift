@@ -14,11 +14,9 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     /// proxy's own).
     package var drained: [NodeName: Drain]
 
-    /// The servers have TLS for the members' own connections only: clients that ask for it hear "no", as without it. So the proxy can
-    /// still read when a session is idle, and say why one ends (PX3, PX6).
-    package var isPlain = false
-    /// PX11: the proxy applies `pg_hba.conf` to the client's own address.
-    package var enforcesAccess: Bool = false
+    /// These two never change. A proxy of 1.2.0 decodes them, and then applies the access rules too (PX11).
+    package var isPlain: Bool = false
+    package var enforcesAccess: Bool = true
     /// PX14: a switchover that has not yet given the clients a primary.
     package var switchover: Switchover?
     /// AG27: how long sessions are held while a major upgrade runs; nil otherwise.
@@ -31,6 +29,8 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     package var clientTimeouts: TCPTimeouts?
     /// SE16: those of `replicas` that are in this node's site; nil if there are none.
     package var localReplicas: [NodeName]?
+    /// PX19: set while this node has heard no Raft leader for longer than an election takes.
+    package var lacksLeader: Bool?
 
     /// PX14: the id of the operation that waits for sessions to become idle.
     package var drainingOperation: String? { switchover?.id ?? drainingUpgrade }
@@ -38,10 +38,13 @@ package struct RoutingTable: Sendable, Hashable, Codable {
     package struct Switchover: Sendable, Hashable, Codable {
         package var id: String
         package var target: Backend
+        /// True once only the sessions delay the hold: long transactions now end, and then idle sessions leave the primary.
+        package var releasesIdleSessions: Bool?
 
-        package init(id: String, target: Backend) {
+        package init(id: String, target: Backend, releasesIdleSessions: Bool = false) {
             self.id = id
             self.target = target
+            self.releasesIdleSessions = releasesIdleSessions ? true : nil
         }
     }
 

@@ -7,6 +7,7 @@ package struct AccessUpdate: Sendable, Hashable {
         package var endpoint: PeerEndpoint
         /// `AccessFacts.digest` of its latest report.
         package var digest: String?
+        package var rulesDigest: String?
     }
 
     /// The data nodes.
@@ -15,9 +16,12 @@ package struct AccessUpdate: Sendable, Hashable {
     package var memberHosts: [String] = []
     /// RA14: false while the state is that of an old snapshot, or from before this node joined. Nothing is written from such a state.
     package var isCurrent: Bool = false
-    package var isEnforced: Bool = false
+    /// A member's proxy applies the rules, but shows no certificate; nil while a data node has not reported its version.
+    package var hasOldProxy: Bool?
     package var rules: AccessRulesRecord?
-    /// This node's server is the cluster's first, and its rules are to become the cluster's.
+    /// This node's server runs as the primary, or as a standby cluster's source. An edit of its rules changes the cluster's.
+    package var suppliesRules: Bool = false
+    /// It does, and the cluster has never had rules.
     package var suppliesFirstRules: Bool = false
     /// AG24: every server offers TLS.
     package var offersTLS: Bool = false
@@ -28,14 +32,19 @@ package struct AccessUpdate: Sendable, Hashable {
     init(state: ClusterState, reports: ReportStore, identity: NodeIdentity, isReplayed: Bool) {
         let members: [NodeRecord] = state.memberNodes
         servers = members.filter { $0.kind == .data }.map {
-            Server(endpoint: PeerEndpoint($0), digest: reports[$0.name]?.report.facts?.access?.digest)
+            let facts: AccessFacts? = reports[$0.name]?.report.facts?.access
+            return Server(endpoint: PeerEndpoint($0), digest: facts?.digest, rulesDigest: facts?.rulesDigest)
         }
         memberHosts = members.map(\.host)
         isCurrent = isReplayed && members.contains { $0.memberID == identity.memberID }
-        isEnforced = state.enforcesAccessRules
+        let isOld: Bool = members.contains { reports[$0.name]?.report.version.hasPrefix("1.2.") == true }
+        let isUnknown: Bool = members.contains { $0.kind == .data && reports[$0.name] == nil }
+        // Safety: a proxy that does not apply the rules would hand `trust` to every client.
+        hasOldProxy = !state.enforcesAccessRules ? false : isOld ? true : isUnknown ? nil : false
         rules = state.accessRules
         let isFirst: Bool = state.isStandby ? state.standby?.source == identity.name : state.primary?.memberID == identity.memberID
-        suppliesFirstRules = state.awaitsFirstAccessRules && isFirst && reports[identity.name]?.report.facts?.server != nil
+        suppliesRules = isFirst && reports[identity.name]?.report.facts?.server != nil
+        suppliesFirstRules = suppliesRules && state.awaitsFirstAccessRules
         offersTLS = state.encryption != nil
         secrets = state.secrets
     }
@@ -44,8 +53,17 @@ package struct AccessUpdate: Sendable, Hashable {
 extension ClusterObservation {
     /// The data nodes whose reported rules are not the same as those of `node`.
     func nodesWithOtherAccessRules(than node: NodeName) -> [NodeName] {
-        func digest(_ name: NodeName) -> String? { currentReport(of: name, at: now)?.facts?.access?.rulesDigest }
-        guard let own = digest(node) else { return [] }
-        return state.dataNodes.map(\.name).filter { digest($0) ?? own != own }
+        func facts(_ name: NodeName) -> AccessFacts? { currentReport(of: name, at: now)?.facts?.access }
+        guard let own = facts(node) else { return [] }
+        return state.dataNodes.map(\.name).filter { facts($0)?.hasOtherRules(than: own) == true }
+    }
+
+    /// Why promoting `node` would change who can log in. Nodes that are about to load a new version of the cluster's rules do not count.
+    func accessObstacle(promoting node: NodeName, at now: ClockStamp) -> String? {
+        func facts(_ name: NodeName) -> AccessFacts? { currentReport(of: name, at: now)?.facts?.access }
+        guard let rules = state.accessRules, rules.text != nil, let old = state.primary.flatMap({ facts($0.node) }), let new = facts(node),
+            old.differs(from: new, underVersion: rules.version)
+        else { return nil }
+        return "its access rules differ from the primary's (see `pgbastion hba diff`)"
     }
 }

@@ -44,6 +44,7 @@ extension BastionNode {
         }
         goOnTakingHold()
         goOnStopping()
+        if facts?.server != nil, state.operation?.isBystander(identity.name, primary: state.primary?.node) == true { isWatching = false }
         observe(every: isWatching ? .milliseconds(20) : isSettling || isPrimaryStalled ? .milliseconds(100) : .seconds(1))
     }
 
@@ -78,11 +79,11 @@ extension BastionNode {
             if actions.admit(step, now: now) { effects.append(.startStandby(mayReplaceGuard: agentContext.mayReplaceGuard)) }
         case .startInPlace(let token): if actions.admit(step, now: now) { effects.append(.startInPlace(token)) }
         case .adopt(let role): if actions.admit(step, now: now) { effects.append(.adopt(role)) }
-        case .order(let order): if actions.admit(step, now: now) { effects.append(.orderGuard(order)) }
+        case .order(let order): if actions.admit(step, now: now) { effects.append(.orderGuard(order.planned(in: agentContext))) }
         case .stopForTimeline(let timeline):
             guard actions.admit(step, now: now) else { return }
             if actions.noteStop(forTimeline: timeline) { AgentEvents.logRestart(forTimeline: timeline, effects: &effects) }
-            effects.append(.orderGuard(.stop(budgetMilliseconds: 3000)))
+            effects.append(.orderGuard(GuardOrder.stop(budgetMilliseconds: 3000).planned(in: agentContext)))
         case .persistPledge(let ballot): effects.append(.persistPledge(ballot))
         case .answerPledge(var pledge):
             guard actions.admit(step, now: now) else { return }

@@ -11,8 +11,8 @@ extension BastionNode {
         guard mayDecide else { return }
         let context = policyContext(state, ledger)
         decisions.record(policy.evaluate(context))
-        if decisions.enforceLatest(effects: &effects) { reportSchedule.requestBroadcast() }
-        if let ballot = decisions.latest.pledgeBallot { askForPledges(ballot) }
+        if decisions.enforceLatest(effects: &effects) { reportSchedule.requestBroadcast(hasNewOrders: true) }
+        if let ballot = decisions.latest.pledgeBallot { askForPledges(ballot, fetch: decisions.latest.fetch) }
         if let command = decisions.latest.command {
             carry(command, context)
         } else if let command = decisions.aligner.command(state: state, reports: reports.byNode, now: now) {
@@ -46,12 +46,17 @@ extension BastionNode {
     }
 
     /// One command of the policy at a time: the next decision sees its result.
-    private var mayDecide: Bool { stalls.allowsPolicy(at: now) && !proposals.hasPendingPolicyCommand }
+    private var mayDecide: Bool { !isRestingAfterPause && !proposals.hasPendingPolicyCommand }
+
+    private var isRestingAfterPause: Bool {
+        let report: NodeReport? = state.primary.flatMap { reports[$0.node]?.report }
+        return !stalls.allowsPolicy(at: now, primary: report, isPromoting: state.primary?.phase == .assigned)
+    }
 
     /// LE8: a release is a fact once the guard has told it. The appointment that waited for it follows it at once, so that one flush writes
     /// both; behind anything else in the log it would be refused.
     mutating func appoint(behind release: ClusterCommand) {
-        guard stalls.allowsPolicy(at: now), let ledger else { return }
+        guard !isRestingAfterPause, let ledger else { return }
         var next = state
         let entry = ClusterEntry(actor: DecisionRecord.policy, proposedTerm: raft.term.rawValue, wallTime: wallTime, command: release)
         guard next.apply(entry, term: raft.term.rawValue, index: raft.lastIndex.rawValue) == .applied else { return }
@@ -73,21 +78,20 @@ extension BastionNode {
         return false
     }
 
-    private mutating func askForPledges(_ ballot: FencingToken) {
+    private mutating func askForPledges(_ ballot: FencingToken, fetch: WALFetch?) {
         for node in state.dataNodes where node.memberID != identity.memberID {
-            send(.pledgeRequest(term: raft.term.rawValue, ballot: ballot), to: node.memberID)
+            send(.pledgeRequest(term: raft.term.rawValue, ballot: ballot, fetch: fetch), to: node.memberID)
         }
-        if identity.kind == .data { agent.received(pledgeRequest: ballot) }
+        if identity.kind == .data { agent.received(pledgeRequest: ballot, fetch: fetch) }
     }
 
     /// RA23: the cluster gets its authority from whoever leads it when it needs one.
     ///
     /// - Returns: Whether one was proposed.
     private mutating func proposeAuthority() -> Bool {
-        guard let offer = offeredAuthority, state.requiresProof,
-            state.authority?.certificate == offer.replaces, !proposals.hasPendingPolicyCommand
+        guard let offer = offeredAuthority, state.authority?.certificate == offer.replaces, !proposals.hasPendingPolicyCommand
         else { return false }
-        proposeBlockingPolicy(.setAuthority(offer), rules: ["RA23"])
+        proposeBlockingPolicy(state.requiresProof ? .setAuthority(offer) : .raiseFeatures(to: FeatureLevel.proof), rules: ["RA23"])
         return proposals.hasPendingPolicyCommand
     }
 

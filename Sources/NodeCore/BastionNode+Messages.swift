@@ -41,9 +41,9 @@ extension BastionNode {
         case .release(let term, let token, let incarnation, let evidence):
             guard isReadyLeader, term == raft.term.rawValue else { return }
             released(token, incarnation, evidence)
-        case .pledgeRequest(let term, let ballot):
+        case .pledgeRequest(let term, let ballot, let fetch):
             guard term == raft.term.rawValue, from.rawValue == raft.leader?.rawValue else { return }
-            agent.received(pledgeRequest: ballot)
+            agent.received(pledgeRequest: ballot, fetch: fetch)
         case .pledge(var pledge):
             guard isReadyLeader, state.nodes[pledge.node]?.memberID == pledge.memberID else { return }
             pledge.knownPositions = (pledge.knownPositions ?? []) + progressRecorder.progress.sortedPositions

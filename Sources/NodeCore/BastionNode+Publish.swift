@@ -7,8 +7,7 @@ extension BastionNode {
     mutating func publish() {
         emit(publisher.publish(access: accessUpdate))
         let routing: RoutingView = publisher.observe(routing: routingView)
-        var table: RoutingTable = routing.table
-        if replay.enforcesAccessRules(raft: raft) { table.enforcesAccess = true }
+        let table: RoutingTable = leadership.annotate(table: routing.table, now: now)
         emit(publisher.publish(route: table))
         emit(publisher.publish(primaryDependencies: routing.primaryDependencies))
         emit(publisher.publish(members: knownMembers, localMember: identity.memberID, isRestoring: state.barrier != nil))
@@ -54,7 +53,9 @@ extension BastionNode {
 
     /// - Parameter id: The request's idempotency key, or its request id.
     /// - Returns: nil when nothing of it was ever applied here.
-    package func outcome(of id: RequestID) -> RequestOutcome? { operationViews.outcome(of: id) }
+    package func outcome(of id: RequestID) -> RequestOutcome? {
+        operationViews.outcome(of: id, known: olderKeys.firstResult(of: id, state: state))
+    }
 
     package func memory(_ query: MemoryQuery, now: ClockStamp, wallTime: Int64) -> ClusterMemory? {
         history.memory(query, now: now, wallTime: wallTime)

@@ -70,11 +70,15 @@ extension BastionNode {
         }
     }
 
+    mutating func restore(from snapshot: Snapshot) throws {
+        let content: SnapshotContent = try StateCodec.decode(SnapshotContent.self, snapshot.data)
+        (state, olderKeys, appliedTerm) = (content.state, content.olderKeys, snapshot.term)
+    }
+
     private mutating func install(_ snapshot: Snapshot) {
         evaluation.recordChange()
         do {
-            state = try StateCodec.decode(ClusterState.self, snapshot.data)
-            appliedTerm = snapshot.term
+            try restore(from: snapshot)
             appliedMembership.restore(from: snapshot)
             snapshots.resetCounters()
             // Among what it says may be whom to let in.
@@ -114,7 +118,9 @@ extension BastionNode {
         // Not the whole state: all of it that the entry changes would be copied.
         var before = ClusterState()
         (before.operation, before.directives) = (state.operation, state.directives)
+        let oldestKey: IdempotencyRecord? = state.idempotency.first
         let result: ApplyResult = state.apply(command, term: entry.term.rawValue, index: entry.index.rawValue)
+        olderKeys.keep(oldest: oldestKey, ifDroppedFrom: state)
         if let whole, let broken = state.brokenInvariant(after: whole) {
             effects.append(.halt(.internal, "broken invariant at entry \(raft.appliedIndex): \(broken)"))
         }
@@ -178,7 +184,7 @@ extension BastionNode {
     ///   is applied.
     private mutating func prepareSnapshotIfDue(at index: LogIndex) {
         guard snapshots.beginEncodingIfDue() else { return }
-        effects.append(.encodeState(state, index: index.rawValue))
+        effects.append(.encodeState(SnapshotContent(state: state, olderKeys: olderKeys), index: index.rawValue))
     }
 
     /// Nothing happens when a newer snapshot was installed meanwhile.
@@ -193,7 +199,7 @@ extension BastionNode {
     mutating func takeSnapshot() -> BastionError? {
         guard raft.appliedIndex > .zero else { return nil }
         do {
-            let data = try StateCodec.encode(state)
+            let data = try StateCodec.encode(SnapshotContent(state: state, olderKeys: olderKeys))
             guard let snapshot = raft.compact(through: raft.appliedIndex, data: data) else { return nil }
             snapshots.resetCounters()
             effects.append(.saveSnapshot(snapshot, compactBefore: raft.firstIndex))
@@ -255,7 +261,7 @@ extension BastionNode {
 
     /// Proposes a command that the policy must see applied before it decides again.
     mutating func proposeBlockingPolicy(_ command: ClusterCommand, rules: [String] = [], evidence: DecisionEvidence? = nil) {
-        if let index = propose(command, rules: rules, evidence: evidence) { proposals.blockPolicy(until: index) }
+        if let at = propose(command, rules: rules, evidence: evidence, reason: command.restartReason) { proposals.blockPolicy(until: at) }
     }
 
     /// In the copy that a rehearsal is: what the state would refuse is refused there as well.

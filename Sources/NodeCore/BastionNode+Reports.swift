@@ -18,7 +18,6 @@ extension BastionNode {
         own.fileTags = policy.settings.tags
         own.site = policy.settings.site
         own.programLevel = identity.programLevel
-        own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
         own.proxy = proxyReport
@@ -44,7 +43,6 @@ extension BastionNode {
         own.agentState = AgentState.running.rawValue
         own.site = policy.settings.site
         own.programLevel = identity.programLevel
-        own.provenPeers = provenPeers
         own.stateMark = stateMark
         own.address = address?.view
         own.proxy = proxyReport
@@ -55,7 +53,7 @@ extension BastionNode {
 
     /// The leader's report to everybody.
     private mutating func broadcast() {
-        guard isReadyLeader, reportSchedule.beginBroadcastIfDue(now: now) else { return }
+        guard isReadyLeader, reportSchedule.beginBroadcastIfDue(during: state.operation, now: now) else { return }
         tellEverybody(ownReport)
     }
 

@@ -79,7 +79,6 @@ extension BastionNode {
             return PostgresUpgradePlanner(observed: observed, metadata: m).decide(request: request, review: &review)
         case .setAccessRules(let text, let version):
             return AccessPlanner(observed: observed, metadata: m).setRules(text, expectedVersion: version, review: &review)
-        case .enforceAccessRules(let isOn): return AccessPlanner(observed: observed, metadata: m).enforce(isOn, review: &review)
         case .rotateSecrets(let step):
             return AccessPlanner(observed: observed, metadata: m).rotate(step, offer: offeredSecrets, review: &review)
         case .tag(let node, let set, let removed):
@@ -104,18 +103,20 @@ extension BastionNode {
     }
 
     private mutating func carryOut(_ decision: RequestDecision, id: UInt64, metadata m: RequestMetadata) {
+        // Q10: a repeated request proposes nothing.
+        let first: ApplyResult? = m.idempotencyKey.flatMap { olderKeys.firstResult(of: $0, state: state) }
         switch decision {
         case .refuse(let error): refuse(id, error)
         case .reply(let reply): answer(id: id, .success(reply))
         case .propose(let command, let rules, let reply, let rejectionMeansAlreadySo):
-            propose(
-                command, rules: rules, actor: m.actor, requestID: m.idempotencyKey, trace: m.requestID,
-                reply: .init(id: id, success: reply, rejectionMeansAlreadySo: rejectionMeansAlreadySo))
+            let pending: PendingProposal.Reply = .init(id: id, success: reply, rejectionMeansAlreadySo: rejectionMeansAlreadySo)
+            if let first { return answer(id: id, ProposalTracker.answer(to: pending, result: first)) }
+            propose(command, rules: rules, actor: m.actor, requestID: m.idempotencyKey, trace: m.requestID, reply: pending)
         case .failOver(let primary, let to, let loss):
-            cancelWaitingFailover(because: "replaced by a request of \(m.actor)", actor: m.actor, trace: m.requestID)
+            if first == nil { cancelWaitingFailover(because: "replaced by a request of \(m.actor)", actor: m.actor, trace: m.requestID) }
             let acceptance: ClusterCommand? = FailoverPlanner(observed: observed, metadata: m).dataAcceptance(
                 from: primary, to: to, allowedLoss: loss)
-            if let acceptance { propose(acceptance, rules: ["SE5"], actor: m.actor, trace: m.requestID) }
+            if first == nil, let acceptance { propose(acceptance, rules: ["SE5"], actor: m.actor, trace: m.requestID) }
             let start: RequestDecision = FailoverPlanner(observed: observed, metadata: m).startFailover(
                 from: primary, to: to, allowedLoss: loss)
             carryOut(start, id: id, metadata: m)
@@ -186,12 +187,21 @@ extension BastionNode {
         copy.isRehearsal = true
         copy.effects = []
         copy.handle(request, id: id, m, peer)
-        return copy.rehearsed(id)
+        return copy.review.rehearsalResult(of: id, effects: copy.effects, leader: copy.leaderName)
     }
 
+    func judge(_ request: ClusterRequest, metadata: RequestMetadata) -> SchedulePlanner.Verdict {
+        switch rehearse(request, id: 0, metadata, nil) {
+        case .success(let reply): SchedulePlanner.Verdict(steps: reply.plan?.steps ?? [], target: reply.target)
+        case .failure(let error): SchedulePlanner.Verdict(refusal: error)
+        }
+    }
+}
+
+extension ChangeReview {
     /// What the copy answered; a change that it only began is granted.
-    private func rehearsed(_ id: UInt64) -> Result<ClusterReply, BastionError> {
-        var reply = ClusterReply(summary: "", leader: leaderName)
+    fileprivate func rehearsalResult(of id: UInt64, effects: [NodeEffect], leader: NodeName?) -> Result<ClusterReply, BastionError> {
+        var reply = ClusterReply(summary: "", leader: leader)
         for case .reply(id, let answer) in effects {
             switch answer {
             case .success(let done): reply = done
@@ -201,16 +211,9 @@ extension BastionNode {
         }
         // There is no operation to follow.
         reply.operationID = nil
-        let steps = reply.alreadySo ? ["nothing to do"] : review.steps
-        reply.plan = OperationPlan(checks: [PlanCheck("cluster.has_quorum", true, or: "")] + review.checks, steps: steps)
-        reply.target = review.target
+        let steps = reply.alreadySo ? ["nothing to do"] : self.steps
+        reply.plan = OperationPlan(checks: [PlanCheck("cluster.has_quorum", true, or: "")] + checks, steps: steps)
+        reply.target = target
         return .success(reply)
-    }
-
-    func judge(_ request: ClusterRequest, metadata: RequestMetadata) -> SchedulePlanner.Verdict {
-        switch rehearse(request, id: 0, metadata, nil) {
-        case .success(let reply): SchedulePlanner.Verdict(steps: reply.plan?.steps ?? [], target: reply.target)
-        case .failure(let error): SchedulePlanner.Verdict(refusal: error)
-        }
     }
 }

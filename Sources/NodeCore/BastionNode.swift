@@ -23,7 +23,6 @@ package struct BastionNode: Sendable {
     package internal(set) var guardStatus: GuardStatus?
     package internal(set) var facts: PostgresFacts?
     package internal(set) var pledgedBallot: FencingToken
-    private(set) var provenPeers: [MemberID] = []
     var proxyReport: ProxyReport?
     private(set) var offeredAuthority: AuthorityOffer?
     private(set) var offeredSecrets: SecretsOffer?
@@ -50,6 +49,7 @@ package struct BastionNode: Sendable {
     var decisions: DecisionTracker = DecisionTracker()
     var planSchedule: PlanScheduler = PlanScheduler()
     var requests: RequestTracker = RequestTracker()
+    var olderKeys: IdempotencyArchive = IdempotencyArchive()
     var leadership: LeadershipTracker = LeadershipTracker()
     var publisher: Publisher = Publisher()
     var history: HistoryRecorder = HistoryRecorder()
@@ -97,10 +97,7 @@ package struct BastionNode: Sendable {
         orderedHold = OrderedHoldTracker(member: identity.memberID)
         shutdown = ShutdownCoordinator(member: identity.memberID)
         address = settings.virtualAddress.map(VirtualIPController.init)
-        if let snapshot = durable.snapshot {
-            state = try StateCodec.decode(ClusterState.self, snapshot.data)
-            appliedTerm = snapshot.term
-        }
+        if let snapshot = durable.snapshot { try restore(from: snapshot) }
     }
 
     /// The log of a new cluster: one voter, this member (K06). Written before the first start.
@@ -175,7 +172,6 @@ package struct BastionNode: Sendable {
         case .guardLost: guardStatus = nil
         case .addressReported(let status): address?.record(status, effects: &effects)
         case .proxyReported(let report): proxyReport = report
-        case .peersProven(let members): provenPeers = members.sorted()
         case .authorityOffered(let offer): offeredAuthority = offer
         case .secretsOffered(let offer): offeredSecrets = offer
         case .hookAnswered(let token, let refusal): hooks.recordAnswer(token: token, refusal: refusal)
@@ -214,12 +210,9 @@ package struct BastionNode: Sendable {
     private mutating func guardReported(_ report: GuardReport) {
         // What SQL said of a server that has ended since says nothing of the next one.
         if guardStatus?.postmasterPID != report.status.postmasterPID { facts?.server = nil }
-        SuspensionEvents.log(from: guardStatus, to: report.status, effects: &effects)
+        GuardEvents.log(report: report, after: guardStatus, effects: &effects)
         guardStatus = report.status
         if report.status.isSuspended { facts = facts.map { report.status.discountSuspension(in: $0, now: now) } }
-        if case .refused(let rule, let reason, _) = report {
-            log(.warning, "guard.refused", "the guard refused a request: \(reason)", ["rule": rule])
-        }
     }
 
     private mutating func checkInvariants() {

@@ -57,12 +57,14 @@ struct ClusterObservation {
         mostAdvanced(changeChecks.inBestSite(nodes.map(factCollector.facts(of:))).compactMap { state.nodes[$0.name] })
     }
 
-    /// By what it received, then as `CandidateSelection` does.
+    /// By the time that it needs to replay (SE18), by what it received, then as `CandidateSelection` does.
     func mostAdvanced(_ nodes: [NodeRecord]) -> NodeName? {
         func position(_ node: NodeRecord) -> WALPosition {
             reports[node.name]?.report.position ?? WALPosition(timeline: TimelineID(0), lsn: .zero)
         }
+        func replay(_ node: NodeRecord) -> Int { ReplayForecast.rank(of: ReplayForecast.duration(of: reports[node.name]?.report)) }
         return nodes.max { a, b in
+            guard replay(a) == replay(b) else { return replay(a) > replay(b) }
             guard position(a) == position(b) else { return position(a) < position(b) }
             // A node that streams from another replica comes last.
             let follows = (a.tags.replicatefrom != nil ? 1 : 0, b.tags.replicatefrom != nil ? 1 : 0)
@@ -101,8 +103,8 @@ struct ClusterObservation {
     func readinessView(of node: NodeRecord, at now: ClockStamp) -> NodeView {
         var view = NodeView(name: node.name, host: node.host, postgresPort: node.postgresPort, kind: node.kind)
         guard !node.isFormerMember, let timed = reports[node.name] else { return view }
-        view.readiness = now.since(timed.at) <= .seconds(2) ? timed.report.facts?.readiness : nil
         let isPrimary: Bool = state.primary?.node == node.name && state.primary?.phase == .serving
+        if now.since(timed.at) <= .seconds(2) { view.readiness = timed.report.facts?.shownReadiness(node: node.name, isPrimary: isPrimary) }
         view.pendingRestartSettings = pendingRestart(timed.report.facts?.server, isPrimary: isPrimary)
         return view
     }

@@ -69,7 +69,7 @@ struct FactCollector {
         assessment.reporting = report?.guardStatus != nil
         assessment.serverRole = report?.facts?.server.map { $0.isInRecovery ? "standby" : "primary" }
         assessment.unfitReason = report?.unfitToLead
-        assessment.suspended = report?.facts?.refusesSessions == true
+        assessment.suspended = report?.facts?.isPostmasterStopped == true
         assessment.unverifiedData = state.primary.flatMap { observed.unverifiedData(of: record, $0) } != nil
         let lost: [SlotForecast.Fate] = slotFates(on: record.name).filter { $0.state == .impossible }
         assessment.slotObstacle = lost.first.map { (first: SlotForecast.Fate) -> String in
@@ -78,7 +78,9 @@ struct FactCollector {
         }
         // A server that is down already has nothing to lose by a restart.
         assessment.restartObstacle = report?.facts?.server == nil ? nil : report?.facts?.readiness?.restartObstacle
-        assessment.takeoverObstacle = report?.facts?.readiness?.promotionObstacle ?? replayObstacle(promoting: record.name)
+        assessment.takeoverObstacle =
+            report?.promotionObstacle(in: state) ?? replayObstacle(promoting: record.name)
+            ?? observed.accessObstacle(promoting: record.name, at: now)
         assessment.difference = report?.facts?.readiness?.difference
         if state.primary?.node == record.name, report?.facts?.server != nil || UnloggedStop.record(in: state) != nil {
             assessment.unloggedRelations = UnloggedStop.relations(state: state, primary: report)

@@ -39,7 +39,7 @@ package enum NodeEffect: Sendable {
     case virtualAddress(VirtualAddressOrder)
     case log(NodeEvent)
     /// ST6: encode this state beside the core and come back with `NodeInput.stateEncoded`.
-    case encodeState(ClusterState, index: UInt64)
+    case encodeState(SnapshotContent, index: UInt64)
     /// CS6: digest this state beside the core and come back with `NodeInput.stateDigested`.
     case digest(ClusterState, index: UInt64)
     /// For the metrics page.

@@ -18,8 +18,6 @@ package enum NodeInput: Sendable {
     case addressReported(VirtualAddressStatus)
     /// PX14: how far the sessions of this node's proxy have come in a switchover.
     case proxyReported(ProxyReport)
-    /// The members that proved the cluster's secret on every connection.
-    case peersProven(Set<MemberID>)
     /// What this node can bring when it leads a cluster without authority, or with one that ends.
     case authorityOffered(AuthorityOffer)
     /// For the `rotateSecrets` request that follows.

@@ -17,7 +17,7 @@ package enum NodeMessage: Sendable, Codable, Hashable {
     case leaseGrant(LeaseGrant)
     case leaseDenial(LeaseDenial)
     case release(term: UInt64, FencingToken, GuardIncarnation, ReleaseEvidence)
-    case pledgeRequest(term: UInt64, ballot: FencingToken)
+    case pledgeRequest(term: UInt64, ballot: FencingToken, fetch: WALFetch? = nil)
     case pledge(Pledge)
     case report(NodeReport)
     case clusterReport(ClusterReport)

@@ -36,7 +36,7 @@ import Testing
         #expect(CopyMethod.preset("barman") == nil && CopyMethod.preset("rsync") == nil)
     }
 
-    @Test func `secrets in arguments are found and hidden`() {
+    @Test func `secrets in arguments are found, and a preset has none`() {
         let method = CopyMethod(
             name: "own",
             command: [
@@ -44,7 +44,10 @@ import Testing
                 "--token={node}",
             ])
         #expect(Set(method.secrets) == ["TOPKEY", "hunter22", "pa55"])
-        #expect(method.hidingSecrets("login hunter22 at pa55, --stanza=main") == "login (hidden) at (hidden), --stanza=main")
+        #expect(!method.isPreset)
+        for (name, source) in [("pgbackrest", nil), ("pgbackrest", "main"), ("wal-g", "/a"), ("barman", "u@h"), ("barman", "u@h/db")] {
+            #expect(CopyMethod.preset(name, source: source)?.isPreset == true)
+        }
     }
 
     @Test func `a target of recovery is one that PostgreSQL and its tools read alike`() {

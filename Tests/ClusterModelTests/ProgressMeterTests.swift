@@ -2,12 +2,9 @@ import ClusterModel
 import Testing
 
 @Suite struct ProgressMeterTests {
-    private func sample(
-        state: String = "S", bytes: UInt64 = 0, slices: Int = 0, channel: String = "0", ignored: Int = 0
-    ) -> ProcessSample? {
-        let zeros: String = String(repeating: "0 ", count: 29)
+    private func sample(state: String = "S", bytes: UInt64 = 0, slices: Int = 0, channel: String = "0") -> ProcessSample? {
         let files: [String: String] = [
-            "stat": "7 (post) gres) \(state) \(zeros)\(ignored) 0",
+            "stat": "7 (post) gres) \(state) 1 7",
             "io": "rchar: \(bytes / 2)\nwchar: \(bytes / 2)\nsyscr: 9\nread_bytes: 4096\n",
             "schedstat": "1 1 \(slices)\n", "wchan": channel,
         ]
@@ -36,9 +33,7 @@ import Testing
         #expect(verdicts(samples: [sample(state: "R"), sample(state: "T", slices: 1)]) == [false, false])
     }
 
-    @Test func `the checkpointer is recognized by ignoring SIGTERM`() {
-        #expect(sample(ignored: 16384 + 4096)?.ignoresTermination == true)
-        #expect(sample(ignored: 4096)?.ignoresTermination == false)
+    @Test func `a process that has ended has no sample`() {
         #expect(ProcessSample(read: { _ in "" }) == nil)
     }
 }

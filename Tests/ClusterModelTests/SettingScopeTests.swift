@@ -19,6 +19,13 @@ import Testing
         }
     }
 
+    @Test(arguments: ["hosts_file", "ssl_sni", "wal_sender_shutdown_timeout"])
+    func `RA20 a setting of PostgreSQL 19 is refused in a request, but replays and can be unset`(name: String) {
+        #expect(PostgresParameterRules.refusal(set: [name: "1"], unset: [], overrides: ["pgconfig.allowed"]) != nil)
+        #expect(PostgresParameterRules.refusal(set: [:], unset: [name], overrides: []) == nil)
+        #expect(PostgresParameterRules.isStorable(name: name))
+    }
+
     @Test func `wal_sender_timeout cannot be turned off`() {
         for value in ["5s", "60000", "1min", "10 min"] {
             #expect(PostgresParameterRules.problem(with: value, of: "wal_sender_timeout") == nil)

@@ -61,6 +61,22 @@ import Testing
         #expect(plan.copies.map(\.state) == [.settling] && plan.ledger.unready(walTimeline: 1) == ["cdc"])
     }
 
+    @Test func `before version 16, a copy that is older than the feedback survives only a switchover (AG26)`() {
+        var state: LogicalSlotPlan.Input = input(primary: [row("cdc")], replica: [row("cdc")], held: 720)
+        #expect(plan(state).copies == [SlotCopy("cdc", .ready)])
+        state.decodesOnReplicas = false
+        let exposed: LogicalSlotPlan = plan(state, ledger: "cdc ready\n")
+        #expect(exposed.copies.map(\.state) == [.settling] && exposed.copies[0].isReadyForSwitchover && exposed.actions.isEmpty)
+        #expect(exposed.ledger.unready(walTimeline: 1) == ["cdc"])
+        (state.primary[0].catalogXmin, state.replica[0].catalogXmin) = (720, 720)
+        #expect(plan(state).copies == [SlotCopy("cdc", .ready)])
+    }
+
+    @Test func `a cascading replica is held only as far as both servers above it say (AG26)`() {
+        #expect(SlotCoverage.held(onPrimary: 700, onUpstream: 720) == 720 && SlotCoverage.held(onPrimary: 3, onUpstream: .max) == 3)
+        #expect(SlotCoverage.held(onPrimary: 700, onUpstream: nil) == nil)
+    }
+
     @Test func `the copy of a dropped slot is dropped, and a replica's own slot stays (AG26)`() {
         let plan: LogicalSlotPlan = plan(input(primary: [], replica: [row("cdc"), row("own")]), ledger: "cdc ready\ngone ready\n")
         #expect(plan.actions == [.drop("cdc")] && plan.ledger.text == "cdc unready\n")

@@ -16,15 +16,17 @@ import Testing
         return bench
     }
 
-    @Test func `a new cluster enforces from its first entry, and an upgraded one only on request`() {
+    @Test func `every cluster awaits its first rules, and proxies of the last release enforce them in an upgraded one only on request`() {
         let new: StateBench = StateBench()
         new.must(.initCluster(id: clusterID, epoch: 1, name: "demo", leaseMilliseconds: 3000, level: FeatureLevel.accessRules))
         #expect(new.state.enforcesAccessRules && new.state.awaitsFirstAccessRules)
         let upgraded: StateBench = .serving()
         upgraded.must(.finalizeUpgrade(level: FeatureLevel.accessRules))
-        #expect(!upgraded.state.enforcesAccessRules && !upgraded.state.awaitsFirstAccessRules)
+        #expect(!upgraded.state.enforcesAccessRules && upgraded.state.awaitsFirstAccessRules)
         upgraded.must(.enforceAccessRules(true))
-        #expect(upgraded.state.enforcesAccessRules && !upgraded.state.awaitsFirstAccessRules)
+        #expect(upgraded.state.enforcesAccessRules)
+        upgraded.must(.setAccessRules(nil, expectedVersion: nil))
+        #expect(!upgraded.state.awaitsFirstAccessRules, "hba unset lasts")
     }
 
     @Test func `rules have versions, keep their pg_ident, and survive an archive`() throws {

@@ -43,6 +43,39 @@ import Testing
         #expect((keepOldSeconds == nil) == isProven)
     }
 
+    @Test(arguments: [nil, 60] as [UInt64?])
+    func `AG29 node reinit keeps data that was not compared for good, unless it names a time`(asked: UInt64?) {
+        let bench: AgentBench = divergedBench()
+        bench.context.state.timelines[1].reason = "bootstrap"
+        bench.turn()
+        bench.context.state.directives = [
+            DirectiveRecord(
+                id: "d", type: .basebackup, targetNode: name("a"), params: asked.map { ["keep_old_seconds": "\($0)"] } ?? [:],
+                token: FencingToken(2), createdAt: 0, ttlMilliseconds: 120_000, term: 1)
+        ]
+        guard case .clone(_, _, let keepOldSeconds) = replacement(bench) else {
+            Issue.record("no clone: \(bench.jobs)")
+            return
+        }
+        let century: UInt64 = 100 * 365 * 86_400
+        #expect(keepOldSeconds == asked ?? century)
+    }
+
+    @Test(arguments: [true, false])
+    func `AG29 a reinit by clone keeps readable data for good after an unproven failover, and replaces other data too`(isReadable: Bool) {
+        let bench: AgentBench = divergedBench(node: "c")
+        bench.certify(provenZero: false)
+        bench.context.state.directives = [directive("d", "c", token: 2)]
+        #expect(bench.action(in: bench.evaluate()) == .inspectStopped)
+        bench.begin(.inspectStopped)
+        bench.finish(.inspectStopped, isReadable ? .inspected(bench.files) : .failed(BastionError(.failed, "test")))
+        guard case .clone(_, _, let keepOldSeconds) = replacement(bench) else {
+            Issue.record("no clone: \(bench.jobs)")
+            return
+        }
+        #expect((keepOldSeconds != nil) == isReadable)
+    }
+
     @Test(arguments: [true, false])
     func `AG29 a rewind keeps all diverged WAL after an unproven failover`(isProven: Bool) {
         let bench: AgentBench = divergedBench()

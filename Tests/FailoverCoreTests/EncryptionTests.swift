@@ -56,16 +56,25 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `when an operator turns TLS off or breaks it, replication goes on without it`(isOn: Bool) {
+    func `when an operator turns TLS off or breaks it, that server is held out and the others keep it`(isOn: Bool) {
         let bench = bench()
         settle(bench)
         var broken = EncryptionFacts(isOn: isOn)
         broken.problem = isOn ? "certificate of an unknown kind" : nil
         bench.reports[name("b")]?.facts?.server?.encryption = broken
         settle(bench)
-        #expect(bench.cluster.state.encryption == .enforced, "a server that was just taken over has other settings for a moment")
         bench.wait(10_000)
         bench.renew()
+        settle(bench)
+        #expect(bench.cluster.state.encryption == .enforced)
+        #expect(bench.reports[name("b")]?.promotionObstacle(in: bench.cluster.state)?.contains("need TLS") == true)
+        #expect(bench.reports[name("c")]?.promotionObstacle(in: bench.cluster.state) == nil)
+    }
+
+    @Test func `no step is taken while a server refuses logins, because the replicas could not connect again`() {
+        let bench = bench()
+        bench.reports[name("a")]?.facts?.loginRefusal = LoginRefusal(
+            postmasterPID: 100, cause: .instance, reason: "no shared memory", count: 1, milliseconds: 0)
         settle(bench)
         #expect(bench.cluster.state.encryption == nil)
     }

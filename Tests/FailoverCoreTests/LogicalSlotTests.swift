@@ -231,6 +231,18 @@ import Testing
         #expect(SlotForecast.awaited(of: server, on: after, under: FencingToken(rawValue: 2)) == nil)
     }
 
+    @Test func `a switchover does not wait for a copy that only a failover would drop (AG26)`() throws {
+        var copy: SlotCopy = SlotCopy("cdc", .settling)
+        copy.sufficesForSwitchover = true
+        let bench = AgentBench("b")
+        tell(bench, slots: [slot("cdc")])
+        _ = run(bench, seconds: 3, finding: [copy])
+        var server = try #require(report("a", .primary, lsn: 900).facts?.server)
+        server.slots = [slot("cdc")]
+        #expect(SlotForecast.awaited(of: server, on: bench.ownReport, under: bench.context.state.primary?.token) == nil)
+        #expect(SlotForecast.awaited(of: server, on: bench.ownReport, under: FencingToken(rawValue: 2))?.state == .settling)
+    }
+
     @Test func `a switchover whose target does not get a slot ends, and nothing was changed (AG26)`() {
         let bench = PolicyBench()
         bench.cluster.must(.startOperation(operation("sw", .switchover, from: "a", to: "b", fromToken: 1, ballot: 2, automatic: false)))

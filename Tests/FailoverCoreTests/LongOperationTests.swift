@@ -84,6 +84,8 @@ import Testing
     @Test func `a reinit ends when the new data do not start, whatever the old data did`() {
         let bench: AgentBench = ordered(type: .basebackup)
         bench.stopped(at(2, 900), wasStandby: true)
+        bench.turn()
+        #expect(bench.jobs == [.inspectStopped])
         for count in 5...7 {
             bench.context.facts?.refusal = StartRefusal(count: count, reason: "no key")
             bench.turn()

@@ -41,6 +41,20 @@ import Testing
         setStage(.installed, on: node)
     }
 
+    /// In phase `hold`, the time for the proxies passes.
+    private func orderStop() {
+        _ = bench.decide()
+        bench.wait(100)
+        bench.step()
+    }
+
+    private var holdsSessions: Bool {
+        let view: RoutingView = RoutingView(
+            state: state, reports: [:], me: name("w"), holdsLease: false, isCutOff: false, splitBrain: false, settings: PolicySettings(),
+            now: stamp(0))
+        return view.table.primary == nil && view.table.withoutPrimary == .hold
+    }
+
     /// The nodes do what each phase asks of them.
     private func run(until last: PostgresUpgrade.Phase) {
         bench.cluster.must(.upgradePostgres(.start(Self.record)))
@@ -48,9 +62,10 @@ import Testing
             switch phase {
             case .prepare: for node in ["a", "b", "c"] { setStage(.prepared, on: node) }
             case .hold:
-                _ = bench.decide()
-                bench.wait(100)
-            case .stop: stop("a")
+                orderStop()
+                stop("a")
+                bench.step()
+            case .stop: break
             case .convert:
                 startNewVersion(on: "a")
                 for node in ["b", "c"] { stop(node) }
@@ -135,16 +150,75 @@ import Testing
         #expect(phase == .rolledBack && state.postgresUpgrade?.history.last?.detail == "\"c\" does not stream")
     }
 
-    @Test(arguments: [true, false])
-    func `AG28 unlogged rows end an upgrade unless they were there at its checks`(wereThere: Bool) {
-        bench.reports[name("a")]?.facts?.readiness = Readiness()
-        bench.reports[name("a")]?.facts?.readiness?.unloggedRelations = wereThere ? ["shop.public.carts"] : nil
+    @Test func `AG28 unlogged rows that a new Raft leader finds end the upgrade before the stop`() {
         run(until: .hold)
+        bench.reports[name("a")]?.facts?.readiness = Readiness()
         bench.reports[name("a")]?.facts?.readiness?.unloggedRelations = ["shop.public.carts"]
-        _ = bench.decide()
-        bench.wait(100)
+        bench.policy = FailoverPolicy(settings: PolicySettings())
         bench.step()
-        #expect(phase == (wereThere ? .stop : .rolledBack))
+        #expect(phase == .rolledBack && UpgradeStop.directive(in: state) == nil && !holdsSessions)
+    }
+
+    @Test func `AG28 the primary stays stopped in phase hold until its files are read`() {
+        run(until: .hold)
+        #expect(duty(of: "a", stage: .prepared) == nil)
+        orderStop()
+        #expect(duty(of: "a", stage: .prepared) == .stayStopped && duty(of: "b", stage: .prepared) == nil)
+        stop("a")
+        bench.reports[name("a")]?.stopped = nil
+        let decision: PolicyDecision = bench.decide()
+        #expect(decision.command == nil && decision.orders.isEmpty)
+        stop("a")
+        bench.step()
+        #expect(phase == .stop && state.postgresUpgrade?.history.last?.detail == "a shuts down")
+        bench.step()
+        #expect(state.directives.last?.status == .completed && UpgradeStop.directive(in: state) == nil)
+    }
+
+    @Test func `AG28 unlogged data in the stopped primary's files ends the upgrade, and it starts in place`() throws {
+        run(until: .hold)
+        orderStop()
+        stop("a")
+        bench.reports[name("a")]?.stopped?.unloggedFiles = ["base/5/16384"]
+        bench.step()
+        #expect(phase == .rolledBack && state.postgresUpgrade?.history.last?.detail.contains("base/5/16384") == true)
+        #expect(state.primary?.phase == .serving && state.operation == nil && holdsSessions)
+        let decision: PolicyDecision = bench.decide()
+        #expect(decision.command == nil && decision.orders[name("a")] == .restartInPlace(FencingToken(1)))
+
+        let primary: AgentBench = AgentBench("a")
+        primary.context.state = state
+        primary.stopped(at(2, 900), wasStandby: false, guardState: .armed, token: 1)
+        primary.order(.restartInPlace(FencingToken(1)))
+        for _ in 0..<3 where primary.starts.isEmpty { primary.turn() }
+        #expect(primary.starts == [.startInPlace(FencingToken(1))])
+
+        let directive: DirectiveRecord = try #require(UpgradeStop.directive(in: state))
+        bench.set("a", .primary)
+        bench.reports[name("a")]?.directiveResults[directive.id] = .some(nil)
+        bench.step()
+        #expect(state.lastToken == FencingToken(1) && !holdsSessions)
+    }
+
+    @Test func `AG28 unlogged data that the operator has given up does not end the upgrade`() {
+        run(until: .hold)
+        bench.cluster.state.postgresUpgrade?.discardUnloggedData()
+        orderStop()
+        stop("a")
+        bench.reports[name("a")]?.stopped?.unloggedFiles = ["base/5/16384"]
+        bench.step()
+        #expect(phase == .stop)
+    }
+
+    @Test func `AG27 a primary that is lost during its shutdown is replaced after the rollback`() {
+        run(until: .hold)
+        orderStop()
+        bench.silent = [name("a")]
+        for _ in 0..<100 where state.operation == nil {
+            bench.wait(1000)
+            bench.step()
+        }
+        #expect(phase == .rolledBack && state.operation?.kind == .failover)
     }
 
     @Test func `AG27 pg_upgrade waits until every replica has replayed the shutdown checkpoint`() {

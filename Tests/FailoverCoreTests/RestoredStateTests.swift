@@ -156,14 +156,14 @@ import Testing
         #expect(after.synchronous.generation > bench.state.synchronous.generation)
     }
 
-    @Test func `settings, tokens of the API and histories are unchanged`() {
+    @Test func `settings and histories are unchanged, and API tokens are disabled`() {
         let bench = StateBench.synchronous()
         bench.must(.patchPostgresParameters(expectedVersion: nil, set: ["work_mem": "8MB"], unset: []))
         bench.must(.createToken(TokenRecord(name: "ci", role: .read, digest: "00", createdAt: 1, createdBy: "u")))
         bench.must(.recordBackup(BackupRecord(id: "x", series: "default", at: 1, node: name("a"), exitStatus: 0)))
         let after = restored(bench.state)
         #expect(after.postgresParameters == bench.state.postgresParameters)
-        #expect(after.tokens == bench.state.tokens)
+        #expect(after.tokens?.map(\.name) == ["ci"] && after.tokens?.map(\.digest) == ["disabled"])
         #expect(after.timelines == bench.state.timelines)
         #expect(after.certificates == bench.state.certificates)
         #expect(after.systemIdentifier == bench.state.systemIdentifier)

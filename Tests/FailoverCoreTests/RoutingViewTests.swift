@@ -95,21 +95,6 @@ import Testing
         #expect(table.cut == [name("b"): state])
     }
 
-    @Test func `clients hear no to a request for TLS only while every server has it for the members alone (PX3)`() {
-        func table(_ certificates: [String: Bool?]) -> RoutingTable {
-            view { view in
-                for (node, isForMembers) in certificates {
-                    var encryption = EncryptionFacts(isOn: true)
-                    encryption.isForMembers = isForMembers
-                    view.reports[name(node)]?.report.facts?.server?.encryption = encryption
-                }
-            }.table
-        }
-        #expect(!table([:]).isPlain)
-        #expect(table(["a": true, "b": true, "c": true]).isPlain)
-        #expect(!table(["a": true, "b": nil, "c": true]).isPlain)
-    }
-
     @Test func `only a replica counts as silent, and only while a Raft leader is heard (PX7)`() {
         #expect(view().table.silentReplicas == nil)
         #expect(view { $0.reports[name("b")] = nil }.table.silentReplicas == [name("b")])

@@ -175,6 +175,66 @@ import Testing
         }
     }
 
+    private func prepare(_ bench: PolicyBench, movesSessions: Bool = true, _ change: (inout SwitchoverStage.Preparation) -> Void) {
+        var preparation = SwitchoverStage.Preparation()
+        change(&preparation)
+        var report = ProxyReport(stage: nil, movesSessions: movesSessions)
+        report.note(SwitchoverStage(id: "sw", isDrained: false, preparation: preparation))
+        #expect((report.stage != nil) == preparation.isPrepared, "a leader of 1.2.0 looks only at this")
+        bench.reports[name("b")]?.proxy = report
+        bench.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": nil]
+    }
+
+    @Test func `PX14 the preparation goes on while it makes progress`() {
+        let bench = switching()
+        for second in 0..<30 {
+            prepare(bench) { ($0.progressSeconds, $0.isReleased) = (min(second, 20), true) }
+            #expect(bench.decide().command == nil)
+            pass(bench, 1)
+        }
+        #expect(bench.step().advancedTo == .hold)
+    }
+
+    @Test(arguments: [true, false])
+    func `PX14 many idle sessions leave the primary before the hold`(finishes: Bool) {
+        let bench = switching()
+        prepare(bench) { $0.sessions = 500 }
+        #expect(bench.decide().command == nil, "they are not prepared")
+        pass(bench, 5)
+        prepare(bench) { ($0.sessions, $0.isPrepared) = (1_000, true) }
+        #expect(bench.step().command != nil && bench.operation?.phase == .checkpoint)
+        pass(bench, 12)
+        #expect(bench.decide().command == nil, "they are leaving")
+        if finishes { prepare(bench) { ($0.sessions, $0.isPrepared, $0.isReleased) = (1_000, true, true) } } else { pass(bench, 1) }
+        #expect(bench.step().advancedTo == .hold)
+    }
+
+    @Test(arguments: [true, false])
+    func `PX14 long transactions get the whole drain timeout before the hold`(movesSessions: Bool) {
+        let bench = switching()
+        bench.policy.settings.switchoverDrainTimeout = .seconds(30)
+        prepare(bench, movesSessions: movesSessions) { $0.isPrepared = true }
+        #expect(bench.step().command != nil)
+        expectWaiting(bench: bench, phase: .checkpoint, seconds: 30)
+        prepare(bench, movesSessions: movesSessions) { ($0.isPrepared, $0.isReleased) = (true, true) }
+        #expect(bench.step().advancedTo == .hold)
+    }
+
+    @Test func `PX14 the last step is left out if no proxy needs it`() {
+        let bench = switching()
+        prepare(bench) { ($0.isPrepared, $0.isReleased) = (true, true) }
+        #expect(bench.step().advancedTo == .hold)
+    }
+
+    @Test func `PX14 a silent proxy that moves no sessions delays the hold only briefly`() {
+        let bench = switching()
+        bench.reports[name("b")]?.proxy = ProxyReport(stage: nil, movesSessions: false)
+        bench.reports[name("a")]?.directiveResults = ["sw-checkpoint-1": nil]
+        #expect(bench.decide().command == nil)
+        bench.wait(500)
+        #expect(bench.step().advancedTo == .hold)
+    }
+
     @Test func `PX14 preparing sessions may take longer than the drain, but not forever`() {
         let bench = switching()
         for node in Array(bench.reports.keys) { bench.reports[node]?.proxy = ProxyReport(stage: nil, movesSessions: true) }

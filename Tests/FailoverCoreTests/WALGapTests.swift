@@ -63,6 +63,14 @@ import Testing
         #expect(gapSteps(isFailoverSlot: true) { $0.certificates = [certificate] } == 0)
     }
 
+    @Test(arguments: [(UInt64?.some(0), 0), (5000, 1), (40 << 20, 2), (nil, 4)])
+    func `an old primary that has told its end of WAL needs no margin (AG26)`(lacking: UInt64?, steps: Int) {
+        let certificate = LossCertificate(
+            operationID: "op", oldToken: FencingToken(1), newToken: FencingToken(2), mode: .quorum, rules: [], answers: [], silent: [],
+            lastKnownPrimaryLSN: nil, chosen: at(2, 900), provenZero: true, bytesMax: lacking)
+        #expect(gapSteps { $0.certificates = [certificate] } == steps)
+    }
+
     @Test(arguments: [false, true], [false, true])
     func `a restored cluster leaves a gap, and a new cluster does not (AG26, D68)`(isRestored: Bool, isFailoverSlot: Bool) {
         let steps = gapSteps(isFailoverSlot: isFailoverSlot) { state in

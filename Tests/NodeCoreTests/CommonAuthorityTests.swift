@@ -10,16 +10,11 @@ import Testing
         AuthorityOffer(certificate: "certificate of \(node)", key: Secret("PRIVATE KEY of \(node)"), replaces: replaces)
     }
 
-    /// Three members, each with an authority of its own, that have proven the secret to each other.
+    /// Three members, each with an authority of its own.
     private func bench() throws -> TestNodes {
         let bench = try TestNodes("a")
         for node in ["b", "c"] { try bench.add(node) }
         for node in ["a", "b", "c"] { bench.feed(node, .authorityOffered(offer(node))) }
-        bench.run(seconds: 2)
-        #expect(bench.state("a").authority == nil, "not before every member has proven the secret")
-        for node in ["a", "b", "c"] {
-            bench.feed(node, .peersProven(Set(["a", "b", "c"].filter { $0 != node }.map { member($0) })))
-        }
         return bench
     }
 

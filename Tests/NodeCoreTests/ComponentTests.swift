@@ -35,5 +35,7 @@ struct ComponentTests {
         var effects: [NodeEffect] = []
         let broadcasts = [tracker.enforceLatest(effects: &effects), tracker.enforceLatest(effects: &effects)]
         #expect(broadcasts == [true, false] && effects.count == 1)
+        tracker.endLeading()
+        #expect(!tracker.latest.splitBrain, "a later term would refuse logins until its first decision")
     }
 }

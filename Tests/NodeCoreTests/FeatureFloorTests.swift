@@ -25,7 +25,6 @@ import Testing
         let bench = try TestNodes(restored: before, on: "a")
         #expect(bench.run(until: { bench.state("a").featureLevel == FeatureLevel.floor }))
         #expect(bench.state("a").enforcesAccessRules == enforcesRules)
-        #expect(!bench.state("a").requiresProof, "members without a common secret must stay connected")
         let settings = ["wal_level": "logical", "search_path": "shop"]
         _ = try #require(bench.ask("a", .patchPostgresParameters(expectedVersion: nil, set: settings, unset: []))).get()
         #expect(bench.state("a").postgresParameters?.values == settings)

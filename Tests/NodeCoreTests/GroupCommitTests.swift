@@ -67,7 +67,7 @@ import Testing
             while let input = inputs.popLast() {
                 for effect in node.step(input, now: now, wallTime: 0) {
                     if case .persist(let batch) = effect { inputs.append(.persisted(through: batch.number)) }
-                    if case .encodeState(let state, let index) = effect { asked.append((state, index)) }
+                    if case .encodeState(let content, let index) = effect { asked.append((content.state, index)) }
                 }
             }
         }

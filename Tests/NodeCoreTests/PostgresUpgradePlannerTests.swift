@@ -53,7 +53,8 @@ import Testing
     private var metadata: RequestMetadata { RequestMetadata(requestID: requestID("q1"), idempotencyKey: nil, actor: "ann") }
 
     private func decide(_ request: PostgresUpgradeRequest, overrides: [String] = []) -> RequestDecision {
-        var review: ChangeReview = ChangeReview(overrides: overrides)
+        var (review, metadata): (ChangeReview, RequestMetadata) = (ChangeReview(overrides: overrides), self.metadata)
+        metadata.overrides = overrides
         return PostgresUpgradePlanner(observed: observed, metadata: metadata).decide(request: request, review: &review)
     }
 
@@ -88,6 +89,14 @@ import Testing
         #expect(upgrade.participants == ["a", "b", "c"].map(name) && upgrade.retained == name("c") && upgrade.maxPauseMilliseconds == 5000)
         #expect(start(keep: "b").started?.retained == name("b") && start(keep: "b").started?.replicas == [name("c")])
         #expect(start(keepsNone: true).started?.replicas == ["b", "c"].map(name))
+    }
+
+    @Test func `AG27 an intact replica keeps the old version, unless the operator names a damaged one`() {
+        var readiness: Readiness = Readiness()
+        readiness.problems = [Readiness.Problem(message: "checksum failures", blocksRestart: false, blocksPromotion: true)]
+        reports["c"]?.facts?.readiness = readiness
+        #expect(start().started?.retained == name("b"))
+        #expect(start(keep: "c").started?.retained == name("c"))
     }
 
     @Test func `AG27 only a replica that may be promoted is a way back`() {
@@ -136,6 +145,31 @@ import Testing
         reports["a"]?.facts?.server?.slots.append(SlotFacts(name: "changes", isPhysical: false, isActive: true))
         #expect(start().failedChecks == ["upgrade.slots"])
         #expect(start(overrides: ["upgrade.slots"]).started != nil)
+    }
+
+    @Test func `AG28 unlogged data needs an override, which the upgrade records`() throws {
+        #expect(try #require(start().started).discardsUnloggedData == false)
+        reports["a"]?.facts?.readiness = Readiness()
+        reports["a"]?.facts?.readiness?.unloggedRelations = ["shop.public.carts"]
+        #expect(start().failedChecks == ["upgrade.unlogged_tables"])
+        #expect(start(overrides: ["upgrade.unlogged_tables"]).started?.discardsUnloggedData == true)
+    }
+
+    @Test func `AG28 unlogged data that pg_upgrade by hand has kept is emptied only with an override`() throws {
+        reports["a"]?.facts?.server = nil
+        reports["a"]?.facts?.control?.checkpointLSN = LSN(32 << 20)
+        reports["a"]?.facts?.data = DataVersion(major: 18, systemIdentifier: Self.system + 1)
+        reports["b"]?.facts?.data = DataVersion(major: 15, systemIdentifier: Self.system)
+        let manual: ManualUpgrade = try #require(observed.manualUpgrade)
+        func accept(overrides: [String] = []) -> RequestDecision {
+            var review: ChangeReview = ChangeReview(overrides: overrides)
+            return PostgresUpgradePlanner(observed: observed, metadata: metadata).accept(manual: manual, node: name("a"), review: &review)
+        }
+        #expect(accept().command != nil)
+        reports["a"]?.facts?.readiness = Readiness()
+        reports["a"]?.facts?.readiness?.unloggedRelations = ["base/5/16384"]
+        #expect(accept().failedChecks == ["no_unlogged_data"])
+        #expect(accept(overrides: ["no_unlogged_data"]).command != nil)
     }
 
     @Test func `AG27 mode strict needs enough upgraded replicas that may be synchronous`() {

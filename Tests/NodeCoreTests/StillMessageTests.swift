@@ -26,7 +26,9 @@ import Testing
         try nodes.add("c")
         nodes.run(seconds: 3)
         nodes.cut = ["b"]
-        nodes.feed("c", .peersProven([member("a")]))
+        var settings = try #require(nodes.nodes["c"]).policy.settings
+        settings.site = "east"
+        nodes.feed("c", .settingsChanged(settings))
         nodes.run(seconds: 1)
         nodes.cut = []
         nodes.run(seconds: 3)

@@ -1,4 +1,5 @@
 import ClusterModel
+import FailoverCore
 import Testing
 
 @testable import NodeCore
@@ -14,6 +15,27 @@ struct TrackerTests {
         #expect(!detector.isDiskStalled(at: at(2)) && detector.isDiskStalled(at: at(3)))
         detector.recordPersisted(through: 2)
         #expect(!detector.hasPendingWrite)
+    }
+
+    @Test func `a pause delays the policy only if it is long, and for no longer than it has lasted or a lease (RA18)`() {
+        var detector = StallDetector()
+        detector.recordWakeUp(scheduledAt: at(0), lease: .seconds(15), now: at(0).advanced(by: .milliseconds(500)))
+        #expect(detector.allowsPolicy(at: at(1)))
+        detector.recordWakeUp(scheduledAt: at(2), lease: .seconds(15), now: at(5))
+        #expect(!detector.allowsPolicy(at: at(7)) && detector.allowsPolicy(at: at(8)))
+        detector.recordWakeUp(scheduledAt: at(10), lease: .seconds(15), now: at(100))
+        #expect(!detector.allowsPolicy(at: at(114)) && detector.allowsPolicy(at: at(115)))
+    }
+
+    @Test func `only a long pause delays the replacement of a primary that has stopped (RA18)`() throws {
+        var stopped = NodeReport(node: try #require(NodeName("node1")), memberID: MemberID(rawValue: 1), version: "1")
+        stopped.guardStatus = GuardStatus(incarnation: GuardIncarnation(rawValue: 1))
+        var detector = StallDetector()
+        detector.recordWakeUp(scheduledAt: at(0), lease: .seconds(15), now: at(2))
+        #expect(detector.allowsPolicy(at: at(2), primary: stopped) && !detector.allowsPolicy(at: at(2)))
+        #expect(detector.allowsPolicy(at: at(2), isPromoting: true), "commits wait until the promotion is recorded")
+        detector.recordWakeUp(scheduledAt: at(5), lease: .seconds(15), now: at(8))
+        #expect(!detector.allowsPolicy(at: at(8), primary: stopped))
     }
 
     @Test func `the same refusal is recorded again in a later incident (PR8)`() {

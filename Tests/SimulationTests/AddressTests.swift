@@ -30,7 +30,7 @@ import Testing
         return (sim.now - begin) / 1_000_000
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `after the loss of the leader's machine the next leader has it within 6 s`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .leader)
         let old = try #require(sim.leader)
@@ -38,7 +38,7 @@ import Testing
         #expect(try move(sim, from: old, limit: seconds(10)) <= 6000)
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `a leader that is cut off loses it before the next one takes it`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .leader)
         let old = try #require(sim.leader)
@@ -59,7 +59,7 @@ import Testing
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `a transfer of the lead hands it over within a second`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .leader)
         // A leader that has only just taken over cannot vouch for earlier owners, so its successor waits for their lease.
@@ -69,7 +69,7 @@ import Testing
         #expect(try move(sim, from: old, limit: seconds(10)) <= 1000)
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `it follows the primary through a switchover`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .primary)
         let old = try #require(sim.primary)
@@ -78,7 +78,7 @@ import Testing
         #expect(owner(sim)?.name == sim.primary?.name)
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `it follows the primary when its machine is lost`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .primary)
         let old = try #require(sim.primary)
@@ -87,7 +87,7 @@ import Testing
         #expect(sim.run(atMost: seconds(10)) { owner(sim)?.name == sim.primary?.name })
     }
 
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `a restart of the primary's daemon under a hold keeps it where it is`(seed: Int) throws {
         let sim = cluster(UInt64(seed), .primary)
         let old = try #require(sim.primary)

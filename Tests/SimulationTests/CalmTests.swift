@@ -4,7 +4,7 @@ import Testing
 
 /// What a cluster does while nothing happens but writes.
 @Suite struct CalmTests {
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: Seeds.upTo(3))
     func `a healthy cluster is calm, and its daemons are woken by little more than heartbeats`(seed: UInt64) {
         let sim = Simulation(SimPlan(seed: seed))
         #expect(sim.bringUp(), "\(sim.complaint ?? "")")

@@ -25,7 +25,7 @@ import Testing
         return (sim.now - begin) / 1_000_000
     }
 
-    @Test(arguments: 1...6) func `the loss of the primary's machine is one gap, as long as it was`(seed: Int) throws {
+    @Test(arguments: Seeds.upTo(6)) func `the loss of the primary's machine is one gap, as long as it was`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
         let before = try sim.machines.map { try memory($0).gaps.count }
@@ -45,7 +45,7 @@ import Testing
         #expect(sim.run(atMost: seconds(60)) { sim.complaint == nil }, "\(sim.complaint ?? "")")
     }
 
-    @Test(arguments: 1...6) func `a switchover is one short gap on every node`(seed: Int) throws {
+    @Test(arguments: Seeds.upTo(6)) func `a switchover is one short gap on every node`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
         let before = try sim.machines.map { try memory($0).gaps.count }
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...4) func `while nothing happens there is no gap`(seed: Int) throws {
+    @Test(arguments: Seeds.upTo(4)) func `while nothing happens there is no gap`(seed: Int) throws {
         let sim = cluster(seed)
         let before = try sim.machines.map { try memory($0).gaps }
         sim.run(for: seconds(30))

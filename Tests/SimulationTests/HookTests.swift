@@ -18,7 +18,7 @@ import Testing
         machine.daemon.hooks.dropFirst(count).filter { $0.action != .onReload }.map { "\($0.action.rawValue) \($0.role.rawValue)" }
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `a switchover is told on both nodes, once`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -33,7 +33,7 @@ import Testing
         #expect(told(other, since: counts[other.index]).isEmpty)
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `a node whose program refuses is not promoted, and another one is (SE10)`(seed: Int) throws {
         let sim = cluster(seed) {
             $0.settings.policy.asksBeforePromotion = true

@@ -20,7 +20,7 @@ import Testing
         sim.machines.allSatisfy { ($0 === sim.primary ? $0.postgres.slots : $0.postgres.readySlots) == ["cdc"] } && sim.complaint == nil
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `a switchover takes along a slot that was made a moment before, and says so`(seed: Int) throws {
         let sim = try cluster(seed)
         let old = try #require(sim.primary)
@@ -38,7 +38,7 @@ import Testing
         #expect(sim.run(atMost: seconds(60)) { sim.complaint == nil }, "\(sim.complaint ?? "")")
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `after half a minute every replica has it, and a lost machine takes nothing away`(seed: Int) throws {
         let sim = try cluster(seed)
         let hasCopies = sim.run(atMost: seconds(120)) { hasReadyCopies(sim) }

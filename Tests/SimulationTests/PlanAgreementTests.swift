@@ -45,7 +45,7 @@ import Testing
         sim.run(for: milliseconds(Double.random(in: 5...(Bool.random(using: &generator) ? 200 : 6000), using: &generator)))
     }
 
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `the plan and the leader fail the same checks`(seed: Int) throws {
         let sim = Simulation(SimPlan(seed: UInt64(seed), nodes: seed.isMultiple(of: 3) ? 5 : 3), isTold: true)
         #expect(sim.bringUp(), "\(sim.complaint ?? "")")

@@ -35,7 +35,7 @@ import Testing
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `a planned switchover begins at its time and is carried out once, although the leader is lost around it`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -56,7 +56,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `servers whose settings wait are restarted one after the other, the primary's by a switchover (D58)`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)

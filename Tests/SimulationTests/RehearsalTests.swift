@@ -13,7 +13,7 @@ import Testing
         return sim
     }
 
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `a rehearsed switchover names its target and its steps, and changes nothing`(seed: Int) throws {
         let sim = cluster(seed)
         let leader = try #require(sim.leader)
@@ -29,7 +29,7 @@ import Testing
             plan.checks.map(\.id).starts(with: ["cluster.has_quorum", "no_operation_in_progress", "node.is_replica", "node.healthy"]))
     }
 
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `everything that speaks against a change is said at once`(seed: Int) throws {
         let sim = cluster(seed)
         let primary = try #require(sim.primary)
@@ -50,7 +50,7 @@ import Testing
     }
 
     /// Many moments of a troubled cluster: the leader judges the change as it judged its rehearsal a moment before.
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `what a rehearsal refuses is refused, with the same words; what it grants is begun`(seed: Int) throws {
         let sim = cluster(seed)
         var generator = SeededGenerator(seed: UInt64(seed))

@@ -25,7 +25,7 @@ import Testing
         return try #require(answer, "\(sim.story.last(20).joined(separator: "\n"))")
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `the dead one goes, and the others serve on`(seed: Int) throws {
         let (sim, lost, _) = try failover(seed)
         lost.isWanted = false
@@ -37,7 +37,7 @@ import Testing
         #expect(sim.checks.violation == nil)
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `one that the majority needs stays, and the dead one can still go`(seed: Int) throws {
         let (sim, lost, leader) = try failover(seed)
         let needed = try #require(sim.machines.first { $0.name != lost.name && $0.name != leader.name })

@@ -8,7 +8,7 @@ import Testing
     private static let parts = 8
 
     private static func number(_ variable: String) -> UInt64? { ProcessInfo.processInfo.environment[variable].flatMap { UInt64($0) } }
-    private static var seeds: UInt64 { number("PGBASTION_RESTORES") ?? 200 }
+    private static var seeds: [UInt64] { number("PGBASTION_RESTORES").map { Array(1...$0) } ?? Seeds.upTo(200, short: 16) }
 
     @Test(arguments: 0..<RestoreTests.parts)
     func `no restored cluster has two writable servers, and members of the lost one never join, lead or route`(part: Int) {
@@ -18,7 +18,7 @@ import Testing
             Issue.record("story of seed \(seed):\n\(outcome.story.joined(separator: "\n"))\n\(outcome.failure ?? "no failure")")
             return
         }
-        for seed in 1...Self.seeds where Int(seed % UInt64(Self.parts)) == part {
+        for seed in Self.seeds where Int(seed % UInt64(Self.parts)) == part {
             let outcome = SimRun.restored(seed)
             guard let failure = outcome.failure else { continue }
             Issue.record("seed \(seed): \(failure)\nreplay with PGBASTION_RESTORE=\(seed)")
@@ -37,14 +37,12 @@ import Testing
     }
 
     @Test func `the runs reach every situation that the rules are about`() {
-        var reached: [String: Int] = [:]
-        for seed in 1...80 as ClosedRange<UInt64> { for mark in SimRun.restored(seed).marks { reached[mark, default: 0] += 1 } }
-        for mark in [
+        var missing: Set<String> = [
             "ghost", "resume", "accept", "accepted another node", "accepted beside a writer", "took over a server",
             "adopted without a restart",
-        ] {
-            #expect(reached[mark, default: 0] > 0, "\(mark): \(reached)")
-        }
+        ]
+        for seed in 1...80 as ClosedRange<UInt64> where !missing.isEmpty { missing.subtract(SimRun.restored(seed).marks) }
+        #expect(missing.isEmpty)
     }
 
     @Test func `one seed gives one run, bit for bit`() {

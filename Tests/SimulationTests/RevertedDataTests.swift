@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 1...3) func `the cluster waits for the replica that has every commit`(seed: Int) throws {
+    @Test(arguments: Seeds.upTo(3)) func `the cluster waits for the replica that has every commit`(seed: Int) throws {
         let outage = try Outage(seed: seed)
         outage.sim.run(for: seconds(20))
         #expect(!outage.sim.machines.contains { $0.postgres.isWritable })
@@ -55,7 +55,7 @@ import Testing
         #expect(outage.sim.primary?.name == outage.complete.name)
     }
 
-    @Test(arguments: 1...3) func `commits stay synchronous while a node without Raft state rejoins`(seed: Int) throws {
+    @Test(arguments: Seeds.upTo(3)) func `commits stay synchronous while a node without Raft state rejoins`(seed: Int) throws {
         let sim = Simulation(SimPlan(seed: UInt64(seed), nodes: 3))
         try #require(sim.bringUp())
         sim.run(for: seconds(15))

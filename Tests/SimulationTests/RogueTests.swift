@@ -4,7 +4,7 @@ import Testing
 
 /// AS4 is broken: somebody starts a server behind its guard's back. The breach is detected and fenced (AG1, DE8).
 @Suite struct RogueTests {
-    @Test(arguments: 1...10)
+    @Test(arguments: Seeds.upTo(10))
     func `a replica's directory that somebody starts as a primary is ended within 1.5 s, and becomes a copy again`(seed: Int) throws {
         let sim = Simulation(SimPlan(seed: UInt64(seed)), isTold: true)
         #expect(sim.bringUp(), "\(sim.complaint ?? "")")
@@ -22,7 +22,7 @@ import Testing
         for machine in sim.machines { #expect(machine.postgres.isCopy(of: now.postgres), "\(machine.name) is no copy") }
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `without a daemon the guard ends it all the same`(seed: Int) throws {
         let sim = Simulation(SimPlan(seed: UInt64(100 + seed)), isTold: true)
         #expect(sim.bringUp(), "\(sim.complaint ?? "")")

@@ -42,7 +42,7 @@ import Testing
 
     private func token(_ sim: Simulation) -> FencingToken { sim.checks.newestState.lastToken }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `after the loss of the primary's machine another server serves in time and nothing acknowledged is lost`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -56,7 +56,7 @@ import Testing
         #expect(sim.checks.commits.protectedCount > 0)
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `after kill -9 of the postmaster a server serves in time`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -70,7 +70,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `a switchover pauses writes for a moment`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -86,7 +86,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a frozen daemon's server is fenced by its guard before the lease ends`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -100,7 +100,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a frozen guard is killed with its server by the daemon, and never are two servers writable`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -110,7 +110,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a primary cut off from everybody is fenced, replaced, and joins again`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -124,7 +124,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a primary whose messages leave but get no answers is fenced and replaced`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -135,7 +135,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: [1, 2, 3, 4, 5], [1, 3, 5])
+    @Test(arguments: Seeds.upTo(5), [1, 3, 5])
     func `when all machines lose power at once the cluster starts again by itself`(seed: Int, nodes: Int) {
         let sim = cluster(UInt64(seed), nodes: nodes, placed: false)
         for machine in sim.machines { machine.crash() }
@@ -153,7 +153,7 @@ import Testing
         #expect(only.guardian.core?.status.holdID != nil)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a restart of the primary's daemon under a hold does not touch its server`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -168,7 +168,7 @@ import Testing
         #expect(token(sim) == before && old.postgres.processID == process)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `GU5: a reboot of the primary's machine costs seconds, not the time of a restart hold`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -184,7 +184,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a switchover whose target dies before the point of no return ends with the old primary writable`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let old = try #require(sim.primary)
@@ -199,7 +199,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `PR2: a primary that outlives its lease by a slow clock acknowledges nothing that is lost`(seed: Int) throws {
         var plan = SimPlan(seed: UInt64(seed))
         plan.breaksClocks = true
@@ -223,7 +223,7 @@ import Testing
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
     }
 
-    @Test(arguments: 1...5)
+    @Test(arguments: Seeds.upTo(5))
     func `a removed node that was reset joins again and streams`(seed: Int) throws {
         let sim = cluster(UInt64(seed))
         let replica = try #require(sim.machines.last { $0.name != sim.primary?.name && $0.name != sim.leader?.name })

@@ -38,7 +38,7 @@ import Testing
         sim.checks.newestState.timelines.filter { $0.token > token }.map(\.node)
     }
 
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `when a promotion is given up, the nodes that remain find the next primary without the lost one (SE4, SE10)`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -58,7 +58,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `a primary whose guard died is replaced by a running replica, not by its own long recovery (SE6)`(seed: Int) throws {
         let sim = cluster(seed) {
             $0.recoveryTime = 15_000...20_000
@@ -73,7 +73,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `a primary that is left because its disk stalls is not appointed again on it (DE4)`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -85,7 +85,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...6, [(true, true), (true, false), (false, true)])
+    @Test(arguments: Seeds.upTo(6), [(true, true), (true, false), (false, true)])
     func `a cut between the primary and the leader alone changes no primary (4_2)`(seed: Int, ways: (Bool, Bool)) throws {
         let sim = cluster(seed)
         let (primary, leader) = (try #require(sim.primary), try #require(sim.leader))
@@ -103,7 +103,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `commits go on only in mode quorum when the only replica hangs right after a failover (SE7, D17, D20)`(seed: Int) throws {
         let isQuorum = seed % 3 != 0
         let sim = cluster(seed) { $0.settings.policy.synchronousMode = isQuorum ? .quorum : nil }
@@ -124,7 +124,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `a server that hangs is replaced within 6 s, one that only pauses is not (DE3)`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -142,7 +142,7 @@ import Testing
 
     // MARK: What operators can do
 
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `while paused a dead primary is replaced by whoever asks, and the view says so before (E12, D65)`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -171,7 +171,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `a failover that waits for a proof gives way to a person who accepts the loss (SE6, SE8)`(seed: Int) throws {
         let sim = cluster(seed, nodes: 5)
         let old = try #require(sim.primary)
@@ -194,7 +194,7 @@ import Testing
         expectWhole(sim)
     }
 
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `a failover of a live primary without a target ends with another one (SE6)`(seed: Int) throws {
         let sim = cluster(seed) { $0.answerTime = 300...1200 }
         let old = try #require(sim.primary)

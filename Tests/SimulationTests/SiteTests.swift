@@ -29,7 +29,7 @@ import Testing
 
     private func listed(_ sim: Simulation) -> [String] { sim.leaderState?.synchronous.current?.members.map(\.node.rawValue) ?? [] }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: Seeds.upTo(3))
     func `SE14 the other site takes over within 5 s, and shows that commits stay there`(seed: UInt64) throws {
         let sim = try cluster(seed: seed)
         #expect(listed(sim) == ["node3", "node4"] && sim.leader?.name.rawValue == "node5")
@@ -77,7 +77,7 @@ import Testing
         #expect(sim.machines[0].client.longestPause < seconds(7) && sim.checks.violation == nil)
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: Seeds.upTo(3))
     func `RA17 leadership stays while a site that receives nothing is replaced`(seed: UInt64) throws {
         let sim = try cluster(seed: seed)
         let leader = try #require(sim.leader)
@@ -144,7 +144,7 @@ import Testing
         #expect(try view(sim).siteLosses?.allSatisfy { !$0.keepsQuorum && $0.advice.joined().contains("witness in a third site") } == true)
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: Seeds.upTo(3))
     func `SE15 a failover stays in the primary's site`(seed: UInt64) throws {
         let sim = try cluster(seed: seed) { $0.sites?.names = ["east", "west", "west", "east", "north"] }
         sim.machines[0].crash()

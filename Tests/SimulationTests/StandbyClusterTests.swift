@@ -7,7 +7,7 @@ import Testing
 /// A cluster that follows another one: never a writable server before the promotion, exactly one afterwards, and no row of the other
 /// cluster is missing that it had when it stopped.
 @Suite struct StandbyClusterTests {
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `it follows, is promoted on demand, and then is a cluster like any other`(seed: Int) throws {
         let sim = simulation(UInt64(seed))
         let upstream = try #require(sim.upstream)
@@ -19,7 +19,7 @@ import Testing
         expectWhole(sim, upstream)
     }
 
-    @Test(arguments: 1...20)
+    @Test(arguments: Seeds.upTo(20))
     func `whatever fails meanwhile, nobody is writable before the order and exactly one after it`(seed: Int) throws {
         var random = SimRandom(seed: UInt64(seed))
         let sim = simulation(UInt64(200 + seed))
@@ -44,7 +44,7 @@ import Testing
         expectWhole(sim, upstream)
     }
 
-    @Test(arguments: 1...6)
+    @Test(arguments: Seeds.upTo(6))
     func `it is promoted when the other cluster is gone, with what any of its nodes had`(seed: Int) throws {
         let sim = simulation(UInt64(400 + seed))
         let upstream = try #require(sim.upstream)
@@ -59,7 +59,7 @@ import Testing
         #expect(sim.checks.violation == nil)
     }
 
-    @Test(arguments: 1...3)
+    @Test(arguments: Seeds.upTo(3))
     func `a promotion is rehearsed: what is missing refuses it, unless that is allowed (standby.ready)`(seed: UInt64) throws {
         let sim = simulation(seed)
         #expect(follows(sim), "\(tale(sim))")

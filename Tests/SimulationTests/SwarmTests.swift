@@ -4,9 +4,9 @@ import Testing
 
 /// Whole clusters with random features under random faults. `make simulate` runs more seeds, or replays one with its story.
 @Suite struct SwarmTests {
-    private static let seeds: UInt64 = 500
+    private static let seeds: [UInt64] = Seeds.upTo(500, short: 100)
     /// They reach situations that are too rare for the first seeds.
-    private static let rareSeeds: [UInt64] = [578, 718]
+    private static let rareSeeds: [UInt64] = [231, 578, 718]
 
     /// The seeds must reach each of these, or the checks of that feature prove nothing.
     private static let situations: Set<String> = [
@@ -19,12 +19,13 @@ import Testing
         "major upgrade rolled back with its writes", "fault in a major upgrade", "demotion done", "demotion undone", "demotion diverged",
         "differing replica", "sites", "commit waited for another site", "site lost: failover automatic", "site lost: failover manual",
         "site lost: failover not_needed", "commits lost with a site", "failover stayed in its site",
+        "slow shutdown", "stuck consumer disconnected", "WAL fetched before a promotion",
     ]
 
     @Test func `no seed breaks a promise, and every cluster becomes whole again`() async {
         var reached: Set<String> = []
         await withTaskGroup(of: Set<String>.self) { group in
-            for seed in Array(1...Self.seeds) + Self.rareSeeds {
+            for seed in Set(Self.seeds + Self.rareSeeds) {
                 group.addTask {
                     let outcome = SimRun.swarm(seed)
                     #expect(outcome.failure == nil, "replay with `make simulate SEED=\(seed)`")
@@ -37,14 +38,14 @@ import Testing
     }
 
     @Test func `one seed gives one run, bit for bit`() {
-        for seed in stride(from: 100, through: Self.seeds, by: 100) {
+        for seed in Self.seeds where seed.isMultiple(of: 100) {
             let (first, second) = (SimRun.swarm(seed), SimRun.swarm(seed, isTold: true))
             #expect(first.hash == second.hash, "seed \(seed)")
             #expect(first.acknowledged == second.acknowledged)
         }
     }
 
-    @Test(arguments: [1, 2, 3, 4, 5] as [UInt64])
+    @Test(arguments: Seeds.upTo(5))
     func `loss of a fifth and jitter of 300 ms never change the primary (CH17)`(seed: UInt64) {
         let sim = Simulation(.calm(seed))
         #expect(sim.bringUp(), "\(sim.complaint ?? "")")
@@ -65,6 +66,7 @@ import Testing
             (1605, "AG27: an upgrade stopped the primary while a replica's connection to it was lost"),
             (6074, "AG29: a node reinit whose rewind had failed never ended, and the node stayed stopped"),
             (6437, "CS8: a restart beside a node reinit made the node clone again and again"),
+            (6961, "D48: a stalled guard started the server during a clone, which then replaced its data directory"),
             (1009, "AG27: the checker took an upgrade for undisturbed, although the end of an earlier fault killed the primary's daemon"),
             (1025, "AG26: a former primary that was not rewound kept its slots, although the consumer had read from its successor"),
             (1230, "LE8: a single node whose guard died during a promotion waited for an endless lease to expire"),

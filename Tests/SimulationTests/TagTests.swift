@@ -5,7 +5,7 @@ import Testing
 
 /// Nodes that differ: some may not take over, some follow another replica, and commits do not wait for all of them.
 @Suite struct TagTests {
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: Seeds.upTo(3))
     func `the node that may takes over from a lost primary, and the replica behind it follows (AG25, SE5)`(seed: UInt64) throws {
         var plan = SimPlan(seed: seed, nodes: 4)
         plan.tags = (0..<4).map { _ in NodeTagValues() }

@@ -6,7 +6,7 @@ import Testing
 
 /// A primary that dies before its synchronous set is settled is replaced, unless it has acknowledged commits alone (SE2, SE8, SE9).
 @Suite struct UnsettledSetTests {
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `a primary lost while waiting is turned on is replaced only with a proof (D19)`(seed: Int) throws {
         let sim = Simulation(SimPlan(seed: UInt64(seed), nodes: seed % 3 == 0 ? 5 : 3), isTold: true)
         let begun = sim.run(atMost: seconds(60)) {
@@ -25,7 +25,7 @@ import Testing
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
     }
 
-    @Test(arguments: 1...12)
+    @Test(arguments: Seeds.upTo(12))
     func `in mode off it is replaced also when the first promotion is given up and the leader changes (SE6, SE10)`(seed: Int) throws {
         var plan = SimPlan(seed: UInt64(seed))
         plan.settings.policy.synchronousMode = .off
@@ -47,7 +47,7 @@ import Testing
         #expect(sim.checks.violation == nil, "\(sim.checks.violation.map { "\($0)" } ?? "")")
     }
 
-    @Test(arguments: 1...24)
+    @Test(arguments: Seeds.upTo(24))
     func `a primary lost right after a switchover is replaced although its set is not settled (SE8)`(seed: Int) throws {
         let sim = cluster(seed)
         let old = try #require(sim.primary)
@@ -59,7 +59,7 @@ import Testing
         try expectReplaced(sim)
     }
 
-    @Test(arguments: 1...8)
+    @Test(arguments: Seeds.upTo(8))
     func `a second primary lost right after the first is replaced although its set is not settled (SE8)`(seed: Int) throws {
         let sim = cluster(seed, nodes: 5)
         let first = try #require(sim.primary)

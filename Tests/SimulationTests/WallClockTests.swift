@@ -3,7 +3,7 @@ import Testing
 
 /// No lease, election or timeout depends on the wall clock (GD8).
 @Suite struct WallClockTests {
-    @Test(arguments: 1...4)
+    @Test(arguments: Seeds.upTo(4))
     func `steps of an hour in either direction change nothing (GD8)`(seed: Int) throws {
         let still = try run(seed, step: 0)
         #expect(try run(seed, step: 3_600_000) == still)

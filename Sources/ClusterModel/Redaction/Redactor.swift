@@ -1,25 +1,32 @@
 /// Removes secrets from everything that leaves a node: backups, support bundles, `config show` and API responses.
 ///
 /// A secret is recognized by its context (`SecretScanner`), or is known in advance and then found anywhere, also JSON- or
-/// percent-encoded. Redacting twice gives the same result as redacting once.
+/// percent-encoded. Redacting twice gives the same result as redacting once. Commands do not depend on this: see `FreeText`.
 package struct Redactor: Sendable {
     /// Replaces a secret.
     package static let mark: String = "!redacted"
     /// Limit: searching for a shorter secret would match unrelated text.
     private static let minimumSearchBytes: Int = 4
 
-    /// Every encoding of every known secret, by first byte, longest first.
-    private var known: [UInt8: [[UInt8]]] = [:]
+    /// Every encoding of every known secret and word, by first byte, longest first.
+    private var known: [UInt8: [(bytes: [UInt8], isWord: Bool)]] = [:]
 
-    package init(secrets: [Secret] = []) {
-        var forms: Set<[UInt8]> = []
-        for secret in secrets.map(\.revealed) where secret.utf8.count >= Self.minimumSearchBytes && !Self.mark.contains(secret) {
-            forms.formUnion([Array(secret.utf8), Array(JSONValue.string(secret).bytes.dropFirst().dropLast()), Self.percentEncoded(secret)])
+    /// - Parameter words: Parts of `FreeText`, most of which are no secret. They are not replaced within a longer word.
+    package init(secrets: [Secret] = [], words: [String] = []) {
+        var forms: [[UInt8]: Bool] = [:]
+        for (text, isWord) in words.map({ ($0, true) }) + secrets.map({ ($0.revealed, false) }) {
+            guard text.utf8.count >= Self.minimumSearchBytes, !Self.mark.contains(text) else { continue }
+            for form in [Array(text.utf8), Array(JSONValue.string(text).bytes.dropFirst().dropLast()), Self.percentEncoded(text)] {
+                forms[form] = isWord
+            }
         }
-        for form in forms.sorted(by: { $0.count > $1.count }) { known[form[0], default: []].append(form) }
+        for (form, isWord) in forms.sorted(by: { $0.key.count > $1.key.count }) { known[form[0], default: []].append((form, isWord)) }
     }
 
-    /// Free text: a log line, a comment, a shell command.
+    /// Whether a search for it leaves ordinary words, paths and user names alone.
+    package static func isDistinctive(_ text: String) -> Bool { text.utf8.count >= (text.allSatisfy(\.isLowercase) ? 12 : 6) }
+
+    /// A log line, or the output of a program.
     package func redact(text: String) -> String {
         let bytes = Array(text.utf8)
         return replacing(SecretScanner(bytes: bytes).secrets, in: bytes) ?? text
@@ -78,8 +85,8 @@ package struct Redactor: Sendable {
     private func replacing(_ found: [Range<Int>], in bytes: [UInt8]) -> String? {
         var ranges = found
         for start in known.isEmpty ? 0..<0 : bytes.indices {
-            if let form = known[bytes[start]]?.first(where: { bytes[start...].starts(with: $0) }) {
-                ranges.append(start..<start + form.count)
+            if let form = known[bytes[start]]?.first(where: { Self.occurs($0, in: bytes, at: start) }) {
+                ranges.append(start..<start + form.bytes.count)
             }
         }
         guard !ranges.isEmpty else { return nil }
@@ -90,6 +97,14 @@ package struct Redactor: Sendable {
             position = max(position, range.upperBound)
         }
         return String(decoding: output + bytes[position...], as: UTF8.self)
+    }
+
+    private static func occurs(_ form: (bytes: [UInt8], isWord: Bool), in bytes: [UInt8], at start: Int) -> Bool {
+        func isAlphanumeric(_ index: Int) -> Bool {
+            bytes.indices.contains(index) && ((48...57).contains(bytes[index]) || (97...122).contains(bytes[index] | 0x20))
+        }
+        guard bytes[start...].starts(with: form.bytes) else { return false }
+        return !form.isWord || ![start, start + form.bytes.count].contains { isAlphanumeric($0 - 1) && isAlphanumeric($0) }
     }
 
     private static func percentEncoded(_ text: String) -> [UInt8] {

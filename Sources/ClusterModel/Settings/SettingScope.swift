@@ -1,6 +1,4 @@
 /// Who may set a PostgreSQL setting, and where. Whether it exists and takes a value is PostgreSQL's to say.
-///
-/// - Safety: The cluster state applies these lists, so a change to them needs a new `FeatureLevel`.
 package enum SettingScope: Sendable, Hashable {
     /// An operator, for the whole cluster or for one node.
     case cluster
@@ -11,7 +9,10 @@ package enum SettingScope: Sendable, Hashable {
     /// Nobody: pgbastion sets it, or its guarantees depend on it.
     case reserved
 
-    package init(name: String) {
+    package init(name: String) { self = Self.laterNames[name] ?? SettingScope(inClusterState: name) }
+
+    /// - Safety: The cluster state applies these lists, so a change to them needs a new `FeatureLevel`. Add to `laterNames` instead.
+    init(inClusterState name: String) {
         if Self.reservedNames.contains(name) || name.hasPrefix("pgbastion.") {
             self = .reserved
         } else if Self.nodeNames.contains(name) {
@@ -22,6 +23,12 @@ package enum SettingScope: Sendable, Hashable {
             self = Self.privilegedNames.contains(name) || isSuspicious ? .privileged : .cluster
         }
     }
+
+    /// Requests and configuration files obey these, but the cluster state does not: RA20, every member must apply a log alike.
+    /// `hosts_file` can name a passphrase command, and the timeout would let a primary stop before its replicas have its last WAL.
+    private static let laterNames: [String: SettingScope] = [
+        "hosts_file": .node, "ssl_sni": .node, "wal_sender_shutdown_timeout": .reserved,
+    ]
 
     private static let reservedNames: Set<String> = SpellingRule.reservedNames.subtracting(["wal_sender_timeout"]).union([
         "config_file", "data_directory", "hba_file", "ident_file", "promote_trigger_file", "recovery_target", "recovery_target_action",

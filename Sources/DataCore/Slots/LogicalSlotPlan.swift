@@ -96,10 +96,17 @@ package struct LogicalSlotPlan: Sendable {
         if let confirmed = slot.confirmed, isReplayed, position < confirmed || !isCovered {
             actions.append(.advance(own, to: min(confirmed, input.replayed)))
         }
-        ledger.isReady[own.name] = isCovered && isReplayed
-        if isCovered, isReplayed { return SlotCopy(slot.name, .ready) }
-        let reason: String = isReplayed ? "the primary does not yet retain all that it needs" : "its position is not replayed yet"
-        return SlotCopy(slot.name, .settling, reason: reason)
+        ledger.isReady[own.name] = false
+        guard isReplayed else { return SlotCopy(slot.name, .settling, reason: "its position is not replayed yet") }
+        guard isCovered else { return SlotCopy(slot.name, .settling, reason: "the primary does not yet retain all that it needs") }
+        // Safety: without feedback, the consumer's next step lets vacuum remove rows, which only PostgreSQL 16 and later notice.
+        guard input.decodesOnReplicas || coverage.isHeldByFeedback(own) else {
+            var copy: SlotCopy = SlotCopy(slot.name, .settling, reason: "a failover drops it unless its consumer advances first")
+            copy.sufficesForSwitchover = true
+            return copy
+        }
+        ledger.isReady[own.name] = true
+        return SlotCopy(slot.name, .ready)
     }
 
     private mutating func drop(_ name: String) {

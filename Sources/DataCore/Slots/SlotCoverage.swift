@@ -29,6 +29,15 @@ package struct SlotCoverage: Sendable {
         return floors[here.name].map { !SlotCoverage.precedes(own, $0) } ?? false
     }
 
+    /// As of the last `isCovered`. PostgreSQL never moves feedback back, so it does not hold a copy that came later and is older.
+    func isHeldByFeedback(_ here: SlotRow) -> Bool { floors[here.name] != nil }
+
+    /// What the primary keeps for a cascading replica. Its upstream's own slots may hold more, but only until they advance.
+    package static func held(onPrimary: UInt32?, onUpstream: UInt32?) -> UInt32? {
+        guard let onPrimary, let onUpstream else { return nil }
+        return precedes(onPrimary, onUpstream) ? onUpstream : onPrimary
+    }
+
     /// Transaction ids begin anew after 2^32.
     static func precedes(_ a: UInt32, _ b: UInt32) -> Bool { Int32(bitPattern: a &- b) < 0 }
 }

@@ -1,8 +1,10 @@
 import ClusterModel
 
 /// D8: with `watchdog.mode: required` a node that has no working device is no candidate. D46: nor is one that would silently not archive.
+/// DE12: or that applications cannot log in to.
 extension AgentContext {
     var unfitToLead: String? {
+        if refusesLogins { return "DE12: it refuses new sessions" }
         if state.lastToken == .never, facts?.awaitsArchiveChoice == true, localParameters["archive_mode"] == nil,
             state.postgresParameters?.values["archive_mode"] == nil
         {

@@ -81,6 +81,14 @@ package struct AgentContext: Sendable {
         return state.operation?.phase == .stop && state.operation?.to == me
     }
 
+    /// DE1: this primary has crashed while a replica has much to replay. Reading its WAL to the end would delay the restart.
+    var expectsRestartInPlace: Bool {
+        guard guardStatus?.lastExit?.cause == .unexpected, state.paused == nil, state.primary.flatMap(state.openRestart) == nil else {
+            return false
+        }
+        return state.synchronous.current?.members.contains { !ReplayForecast.isBrief(on: report(of: $0.node)) } == true
+    }
+
     /// Where a directive's data come from in a cluster with a primary.
     func reinitializationOrigin(of directive: DirectiveRecord) -> (endpoint: PostgresEndpoint, slot: String?, timeline: TimelineID?)? {
         guard let primary = state.primary, primary.phase == .serving, primary.node != me else { return nil }

@@ -41,6 +41,7 @@ struct AgentMemory: Sendable {
     /// Why the latest clone was begun.
     var cloneReason: String?
     private(set) var delayed: DelayedReplica = DelayedReplica()
+    private(set) var replay: ReplayMeter = ReplayMeter()
     private(set) var placeholder: PlaceholderWatch = PlaceholderWatch()
     var progress = JobProgress()
     /// Why the last restore or recovery failed; shown during the next attempt too.
@@ -48,6 +49,7 @@ struct AgentMemory: Sendable {
     var notStreamingSince: ClockStamp?
     var watch = FollowWatch()
     private(set) var blockedTimeline: BlockedTimelineTracker = BlockedTimelineTracker()
+    var reconnection: ReconnectionPrompt = ReconnectionPrompt()
     var cascade = CascadeWatch()
     var upgrade: UpgradeMemory = UpgradeMemory()
     /// When sessions that hold up replay are looked for again.
@@ -105,6 +107,7 @@ struct AgentMemory: Sendable {
         blockedTimeline.observe(server: c.server, isStopped: c.isStopped, now: c.now)
         upstream.observe(c)
         delayed.observe(server: c.server, now: c.now)
+        replay.observe(server: c.server, readAt: c.facts?.begunAt ?? c.now)
         // The facts may be older than a job that is changing the settings.
         let shownNames: String? = job == nil && pledgeJob == nil ? c.server?.synchronousStandbyNames : nil
         placeholder.observe(standbyNames: applied?.synchronousStandbyNames ?? shownNames, isRunning: runs, now: c.now)
@@ -181,7 +184,9 @@ struct AgentMemory: Sendable {
             promotion.forget(failed: action)
             // Data that is still in force may have lost its `standby.signal`.
             if changesData(action) { (stopped, preparedStart) = (nil, nil) }
-            if case .checkpoint = action { directives.checkpointEnded(error: error.message + (error.detail.map { ": \($0)" } ?? "")) }
+            if case .checkpoint = action {
+                directives.checkpointEnded(error: error.message + (error.detail.map { ": \($0)" } ?? ""), now: now)
+            }
             return
         }
         switch (action, outcome) {
@@ -214,7 +219,7 @@ struct AgentMemory: Sendable {
             delayed = DelayedReplica()
             copies = CopyPause()
             watch.dataReplaced(now: now)
-        case (.checkpoint, _): directives.checkpointEnded(error: nil)
+        case (.checkpoint, _): directives.checkpointEnded(error: nil, now: now)
         default: break
         }
     }
@@ -231,6 +236,9 @@ struct AgentMemory: Sendable {
         guard c.guardStatus?.postmasterPID == nil, let startAskedAt else { return false }
         return c.now.since(startAskedAt) < .milliseconds(500)
     }
+
+    /// Writes wait for a start in place, and the end of a short one should not wait for the next health check.
+    func wasJustStarted(now: ClockStamp) -> Bool { startAskedAt.map { now.since($0) < .seconds(3) } ?? false }
 
     /// D48: what was known of the files says nothing any more, also when the job fails.
     private func changesData(_ action: PostgresAction) -> Bool {

@@ -42,6 +42,12 @@ struct DivergedData: Sendable {
         return DivergedData(stopped: stopped, c).objection(memory: memory) == nil ? nil : error
     }
 
+    /// Whether `node reinit` reads the files first. A clone needs them only for `retention`, and also replaces what cannot be read.
+    static func needsInspection(before directive: DirectiveRecord, memory: AgentMemory, _ c: AgentContext) -> Bool {
+        guard c.facts?.dataDirectory == .present, c.facts?.pendingRecovery == nil else { return false }
+        return directive.type == .rewind || (c.facts?.unfinishedJob == nil && memory.failedInspections == 0)
+    }
+
     /// The failover that left it behind was not proven lossless.
     var mayHoldAcknowledgedCommits: Bool {
         guard let fork else { return false }

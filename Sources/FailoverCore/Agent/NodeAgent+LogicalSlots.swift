@@ -11,8 +11,8 @@ extension NodeAgent {
         guard memory.slots.isLookDue(c.now, hasOwn: hasOwn, isAwaited: isSwitchoverTarget(c)),
             let source = c.state.endpoint(of: primary.node)
         else { return nil }
-        let upstream = memory.applied?.upstream?.node ?? primary.node
-        return .act(.carrySlots(from: source, coveredBy: upstream == primary.node ? c.me.slotName : upstream.slotName))
+        let via: PostgresEndpoint? = memory.applied?.upstream.flatMap { $0.node == primary.node ? nil : $0 }
+        return .act(.carrySlots(from: source, coveredBy: (via?.node ?? c.me).slotName, via: via))
     }
 
     /// The server is to be stopped so that its next start brings copies of slots that it lacks.
@@ -26,9 +26,9 @@ extension NodeAgent {
 
     private func mayRestartForSlots(_ missing: [String], _ primary: PrimaryRecord, _ c: AgentContext) -> Bool {
         let rest = memory.slots.restartedAt.map { c.now.since($0) }
-        if isSwitchoverTarget(c) { return rest.map { $0 >= SlotMemory.shortPause } ?? true }
+        if isSwitchoverTarget(c) { return !c.wouldLoseStream && rest.map { $0 >= SlotMemory.shortPause } ?? true }
         guard c.state.operation == nil, c.state.paused == nil, c.state.hold == nil, memory.directives.running == nil,
-            rest.map({ $0 >= SlotMemory.pause }) ?? true, !isOld(missing, c).isEmpty
+            rest.map({ $0 >= SlotMemory.pause }) ?? true, !isOld(missing, c).isEmpty, !c.wouldLoseStream
         else { return false }
         // One after the other, by name, and only while all others stream: commits and readers go on.
         return c.state.dataNodes.allSatisfy { node in
@@ -123,7 +123,8 @@ extension NodeAgent {
         let wasAwaited = operation.kind == .failover && !c.copiesFailoverSlots && c.record?.tags.nosync != true && reported == fork
         if wasAwaited, server.slots.carried.allSatisfy({ $0.isFailover == true }) { return nil }
         let end = max(reported, FormerPrimaryPosition.highestCertified(in: c.state) ?? fork)
-        return WALGap(fork: fork, reported: end, timeLimit: c.promoteTimeout / 2, now: c.now)
+        let lacking: UInt64? = c.state.barrier == nil && certificates.count == 1 ? certificates.first?.bytesMax : nil
+        return WALGap(fork: fork, reported: end, lacking: lacking, timeLimit: c.promoteTimeout / 2, now: c.now)
     }
 
     /// The target of the switchover gets its slots before the checkpoint that makes the stop short.

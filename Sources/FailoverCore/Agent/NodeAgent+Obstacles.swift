@@ -67,7 +67,7 @@ extension NodeAgent {
 
     /// The recovery or checkpoint that clients or a command are waiting for.
     private func progressText(_ c: AgentContext) -> String? {
-        if let bytes: UInt64 = c.guardStatus?.checkpointBytes { return "shutdown checkpoint in progress, \(bytes >> 20) MiB written" }
+        if let bytes: UInt64 = c.guardStatus?.checkpointBytes { return "shutdown in progress, \(bytes >> 20) MiB written" }
         guard c.guardStatus?.postmasterPID != nil, let progress: ServerProgress = c.facts?.progress else { return nil }
         if progress.isRecovery {
             let activity: String = c.facts?.startup.map { $0.activity.isEmpty ? "" : " (\($0.activity))" } ?? ""

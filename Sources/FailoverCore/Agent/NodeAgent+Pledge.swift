@@ -12,12 +12,15 @@ extension NodeAgent {
         if let server = c.server, server.isInRecovery {
             // The pledge of a paused replica would exclude it from this failover.
             if needsLargerSettings(c) { return steps }
-            if let received = memory.pledge.position {
+            if let source: PostgresEndpoint = memory.pledge.beginFetching(server: server, c) {
+                let wanted: ManagedSettings = settings(upstream: source, c)
+                if memory.applied != wanted, memory.retryAt == nil { steps.append(.act(.applySettings(wanted))) }
+            } else if let received = memory.pledge.position {
                 if c.pledgedBallot >= ballot {
                     memory.pledge.noteAnswered()
                     steps.append(.answerPledge(answer(ballot, running: received, server, c)))
                 }
-            } else if memory.pledge.failures.requireShutdown(for: ballot) {
+            } else if memory.pledge.failures.requireShutdown(for: ballot) || c.refusesLogins {
                 steps.append(.order(.stop(budgetMilliseconds: 3000)))
             } else {
                 steps.append(.act(.stopReceiver(settings(upstream: nil, c))))

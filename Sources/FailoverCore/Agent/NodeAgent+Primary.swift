@@ -96,7 +96,9 @@ extension NodeAgent {
     }
 
     private mutating func keepServing(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
-        guard c.holdsLease, let server = c.server, !server.isInRecovery else { return [] }
+        guard c.holdsLease, let server = c.server, !server.isInRecovery else {
+            return memory.wasJustStarted(now: c.now) ? [.watchClosely] : []
+        }
         // First of all: commits wait for the names under which they are acknowledged.
         if let step = keepSynchronous(server, c) { return [step] }
         if memory.promotion.needsRoles(token: primary.token, hasProblems: server.roleProblems != nil, now: c.now) {
@@ -113,7 +115,8 @@ extension NodeAgent {
         if case .restartInPlace(primary.token) = c.order, c.holdsLease, memory.mayServeAgain(token: primary.token, in: c.state) {
             return AgentDecision(.starting, startInPlace(primary, c))
         }
-        return AgentDecision(.stoppedPrimary, memory.stopped == nil ? [.act(.inspectStopped), .watchClosely] : [.watchClosely])
+        let inspects: Bool = memory.stopped == nil && !c.expectsRestartInPlace
+        return AgentDecision(.stoppedPrimary, inspects ? [.act(.inspectStopped), .watchClosely] : [.watchClosely])
     }
 
     private mutating func startInPlace(_ primary: PrimaryRecord, _ c: AgentContext) -> [AgentStep] {
@@ -127,8 +130,9 @@ extension NodeAgent {
         switch operation.phase {
         case .checkpoint:
             let id = "\(operation.id)-checkpoint-\(operation.fromToken)"
-            guard !memory.directives.hasResult(id: id), memory.backgroundJob == nil, !isAwaitingSlots(operation, c) else { return nil }
-            memory.directives.beginCheckpoint(id: id)
+            let isDue: Bool = memory.directives.needsCheckpoint(id: id, c) && memory.backgroundJob == nil
+            guard isDue, !isAwaitingSlots(operation, c) else { return nil }
+            memory.directives.beginCheckpoint(id: id, now: c.now)
             return [.act(.checkpoint)]
         case .stop:
             if c.guardStatus?.postmasterPID != nil {

@@ -93,9 +93,8 @@ extension NodeAgent {
             memory.watch.needsCopy(why)
             return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]
         }
-        if !streams, commitsWaitForThisNode(c), memory.retryAt == nil, memory.freeReplayAt.map({ c.now.raw >= $0.raw }) ?? true {
-            return [freeReplay(resumes: false, c), .watchClosely]
-        }
+        if memory.reconnection.isDue(server: server, primary: c.report(of: primary.node)) { return [.order(.reload), .watchClosely] }
+        if ReplayDemand.isDue(memory: memory, c) { return [freeReplay(resumes: false, c), .watchClosely] }
         if streams, memory.slots.copies != nil, memory.slots.isStopping(c.now) { return [.watchClosely] }
         if streams, restartsForSlots(primary, c) { return [.order(.stop(budgetMilliseconds: 3000)), .watchClosely] }
         if streams, memory.backgroundJob == nil,
@@ -104,15 +103,6 @@ extension NodeAgent {
             return [step]
         }
         return streams && !c.isAwaited ? [] : [.watchClosely]
-    }
-
-    /// After a failover: PostgreSQL connects to the new primary only when everything it has is replayed, and until this replica streams
-    /// no commit is acknowledged there.
-    private func commitsWaitForThisNode(_ c: AgentContext) -> Bool {
-        guard let since = memory.notStreamingSince, c.now.since(since) >= .milliseconds(100), let rule = c.state.synchronous.current,
-            rule.members.contains(where: { $0.node == c.me }), c.state.operation == nil || c.state.operation?.phase == .settle
-        else { return false }
-        return rule.members.filter { c.report(of: $0.node)?.isStreaming == true }.count < rule.required
     }
 
     /// The line that includes our settings may be gone: configuration management wrote the operator's file anew.
@@ -226,14 +216,13 @@ extension NodeAgent {
         }
         guard c.isStopped, memory.retryAt == nil else { return AgentDecision(copying) }
         var byRewind = false
-        if directive.type == .rewind, c.facts?.dataDirectory == .present, c.facts?.pendingRecovery == nil {
+        if DivergedData.needsInspection(before: directive, memory: memory, c) {
             guard let stopped = memory.stopped else { return AgentDecision(copying, [.act(.inspectStopped)]) }
-            byRewind = origin.timeline.map { stopped.end.timeline != $0 } ?? false
+            byRewind = directive.type == .rewind && origin.timeline.map { stopped.end.timeline != $0 } == true
             if byRewind, let primary = c.state.primary {
                 if !hasCheckpoint(primary, c) { return AgentDecision(.awaitingCheckpoint(of: primary.node, cause: nil), [.watchClosely]) }
-                // Before version 14 only a primary can be the source of a rewind.
                 let version = c.report(of: origin.endpoint.node)?.facts?.server?.versionNumber ?? 0
-                byRewind = origin.endpoint.node == primary.node || version >= 140_000
+                byRewind = origin.endpoint.node == primary.node || PostgresVersion(number: version).replicaCanBeRewindSource
             }
         }
         memory.directives.noteCopyStarted(refusals: c.facts?.refusal?.count ?? 0)

@@ -45,7 +45,8 @@ extension NodeAgent {
 
     private mutating func stopForRestart(_ directive: DirectiveRecord, _ c: AgentContext) -> [AgentStep]? {
         guard memory.backgroundJob == nil else { return [.watchClosely] }
-        if c.holdsLease, memory.directives.takeCheckpointBeforeRestart(id: directive.id) {
+        // DE12: a checkpoint needs a new session, which may get no answer at all.
+        if c.holdsLease, !c.refusesLogins, memory.directives.takeCheckpointBeforeRestart(id: directive.id) {
             return [.act(.checkpoint), .watchClosely]
         }
         memory.directives.beginStop(id: directive.id, now: c.now)

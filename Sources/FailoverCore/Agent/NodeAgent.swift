@@ -67,7 +67,9 @@ package struct NodeAgent: Sendable {
         if let steps = UnloggedRestart.steps(memory: &memory, c) { return AgentDecision(.stoppedPrimary, steps) }
         if let steps = restart(c) { return AgentDecision(.stopping, steps) }
         if let steps = giveUpIfEnded(c) ?? confirmDemotion(c) { return AgentDecision(.withoutPrimary, steps) }
-        if needsLargerSettings(c) { return AgentDecision(.stopping, [.order(.stop(budgetMilliseconds: 3000)), .watchClosely]) }
+        if needsLargerSettings(c), !c.wouldLoseStream {
+            return AgentDecision(.stopping, [.order(.stop(budgetMilliseconds: 3000)), .watchClosely])
+        }
         if c.isAppointed { return c.state.primary?.phase == .assigned ? AgentDecision(.promoting, promote(c)) : serve(c) }
         if let primary = c.state.primary, primary.node != c.me {
             if primary.phase == .serving { return follow(primary, c) }
@@ -154,8 +156,8 @@ package struct NodeAgent: Sendable {
     /// The shell began this job.
     package mutating func started(_ action: PostgresAction, now: ClockStamp) { memory.start(action, now: now) }
 
-    package mutating func received(pledgeRequest ballot: FencingToken) {
-        memory.pledge.request(ballot: ballot)
+    package mutating func received(pledgeRequest ballot: FencingToken, fetch: WALFetch? = nil) {
+        memory.pledge.request(ballot: ballot, fetch: fetch)
     }
 
     /// What the leader is told; never in the log. `situation` is that of the last evaluation.
@@ -166,10 +168,8 @@ package struct NodeAgent: Sendable {
         if c.guardStatus?.postmasterPID == nil { r.facts?.server = nil }
         r.stopped = c.isStopped && RecoveryRule.request(c) == nil ? memory.stopped : nil
         r.agentState = displayState(situation, c).rawValue
-        r.pledgedBallot = c.pledgedBallot
-        r.promoted = memory.promotion.report
-        r.failedToken = memory.failedToken
-        r.failure = situation.cause ?? memory.failure
+        (r.pledgedBallot, r.promoted) = (c.pledgedBallot, memory.promotion.report)
+        (r.failedToken, r.failure) = (memory.failedToken, situation.cause ?? memory.failure)
         r.settledGeneration = memory.settlement.settledGeneration
         r.parametersVersion = parametersVersion(c)
         r.directiveResults = memory.directives.results
@@ -188,8 +188,9 @@ package struct NodeAgent: Sendable {
         r.isReplayingArchive = c.isReplayingArchive ? true : nil
         r.slotCopies = c.usesArchiveOnly ? nil : memory.slots.copies
         r.awaitsPromotionHook = c.isAppointed && c.state.primary?.phase == .assigned && c.promotion == .awaited ? true : nil
-        r.slotsUnder = memory.slots.lookedUnder
-        r.upgrade = memory.upgrade.report
+        (r.slotsUnder, r.upgrade) = (memory.slots.lookedUnder, memory.upgrade.report)
+        r.replayBytesPerSecond = memory.replay.bytesPerSecond
+        r.isSecondWriter = c.isSecondWriter ? true : nil
         return r
     }
 

@@ -38,7 +38,7 @@ struct NodeWait {
 
     private func processWait(status: GuardStatus) -> String? {
         if status.state == .fencing { return "the processes of its fenced server to exit" }
-        if status.checkpointBytes != nil { return "its shutdown checkpoint" }
+        if status.checkpointBytes != nil { return "its sessions to exit, or its shutdown checkpoint" }
         if isRunning { return status.state == .stopping ? Self.stop : nil }
         return status.allProcessesGone || status.stranger != nil ? nil : "the remaining processes in its data directory to exit"
     }
@@ -71,7 +71,8 @@ struct NodeWait {
             if c.facts?.refusal != nil { return "a start that PostgreSQL does not refuse" }
             return memory.retryAt == nil ? nil : explained("the next attempt after an error", by: memory.watch.failure)
         }
-        if c.facts?.refusesSessions == true { return "its postmaster, which a signal has stopped, to continue" }
+        if c.facts?.isPostmasterStopped == true { return "its postmaster, which a signal has stopped, to continue" }
+        if c.facts?.refusesSessions == true { return "PostgreSQL to accept new sessions again" }
         guard c.server == nil else { return nil }
         if let startup = c.facts?.startup { return explained("PostgreSQL's recovery", by: startup.activity) }
         return explained("PostgreSQL to accept connections", by: c.facts?.sqlError)

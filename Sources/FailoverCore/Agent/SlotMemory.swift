@@ -49,7 +49,7 @@ struct SlotMemory: Sendable {
         if c.guardStatus?.postmasterPID != nil { isCopied = false } else { copies = nil }
         // The next comparison with the primary may be 10 s away, and a switchover would rely on the copy until then.
         for slot in c.server?.slots ?? [] where slot.walStatus == "lost" {
-            guard let index = copies?.firstIndex(where: { $0.name == slot.name && $0.state == .ready }) else { continue }
+            guard let index = copies?.firstIndex(where: { $0.name == slot.name && $0.isReadyForSwitchover }) else { continue }
             copies?[index] = SlotCopy(slot.name, .settling, reason: "PostgreSQL has invalidated it")
         }
         if let operation = c.state.operation, operation.phase == .promote, c.state.primary?.node == c.me, let from = operation.from,
@@ -145,7 +145,7 @@ struct SlotMemory: Sendable {
         guard let lookedAt, copies != nil, lookedUnder == token, lookedFor == Set(known.keys) else {
             return self.lookedAt.map { now.since($0) >= .seconds(1) } ?? true
         }
-        let isSettling = copies?.contains { $0.state == .settling } == true
+        let isSettling = copies?.contains { $0.state == .settling && !$0.isReadyForSwitchover } == true
         return now.since(lookedAt) >= (isSettling || isAwaited ? .seconds(1) : .seconds(10))
     }
 }

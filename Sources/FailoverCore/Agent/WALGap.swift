@@ -19,9 +19,10 @@ package struct WALGap: Sendable, Hashable {
     /// - Parameters:
     ///   - fork: Where the new timeline begins.
     ///   - reported: The highest known position of the old primary.
-    package init(fork: LSN, reported: LSN?, timeLimit: Duration, now: ClockStamp) {
+    ///   - lacking: How much WAL the old primary has beyond the fork, if it has stopped and said so. No margin is needed then.
+    package init(fork: LSN, reported: LSN?, lacking: UInt64? = nil, timeLimit: Duration, now: ClockStamp) {
         let end: UInt64 = max(fork, reported ?? fork).rawValue
-        target = LSN(end + max(WALGap.minimumMarginBytes, end - fork.rawValue))
+        target = LSN(lacking.map { max(end, fork.rawValue + $0) } ?? end + max(WALGap.minimumMarginBytes, end - fork.rawValue))
         reached = fork
         startedAt = now
         self.timeLimit = timeLimit

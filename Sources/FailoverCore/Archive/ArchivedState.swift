@@ -22,6 +22,7 @@ package struct ArchivedState: Sendable, Hashable {
         state.authority = nil
         state.secrets = nil
         state.journals = nil
+        state.removed = nil
         guard let fields = try TreeEncoder.encode(state).fields else { throw ArchivedState.problem("a state is an object") }
         sections = ArchivedState.empty
         for (field, value) in fields { place(value, at: ArchivedState.layout[field] ?? .within("cluster", field)) }

@@ -24,13 +24,11 @@ extension GuardCore {
         sweep(kills: true, &out)
     }
 
-    /// SW1: only the escalation of a stop is postponed. Fencing does not consult the stop plan (LE4).
-    mutating func extendStop(checkpointBytes: UInt64, now: ClockStamp) {
-        guard var plan: StopPlan = stopping, plan.isClean, !plan.isUrgent else { return }
-        let stalledAt: ClockStamp = now.advanced(by: Self.checkpointStallTimeout)
-        if stalledAt.raw > plan.nextAt.raw { plan.nextAt = stalledAt }
-        plan.checkpointBytes = checkpointBytes
-        stopping = plan
+    /// LE16: killing the server now would protect nothing, and would empty its unlogged tables.
+    mutating func sessionsEnded() {
+        guard status.state == .stopping, hasPostmaster, stopping?.isClean == true else { return }
+        stopping?.isDrained = true
+        status.mayBeWritable = false
     }
 
     /// GU3: nobody but this guard starts PostgreSQL writable or promotes it (AS4).

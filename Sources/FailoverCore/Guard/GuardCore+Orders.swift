@@ -26,7 +26,7 @@ extension GuardCore {
         case .resume(let token, let incarnation): resume(token: token, incarnation: incarnation, &out)
         case .adopt(let request): adopt(request, standbySignal: standbySignal, mismatch: mismatch, &out)
         case .promote(let token): promote(token, &out)
-        case .stop(let milliseconds): if hasPostmaster { orderedStop(budget: .milliseconds(milliseconds), &out) }
+        case .stop(let milliseconds, _): if hasPostmaster { orderedStop(budget: .milliseconds(milliseconds), &out) }
         case .reload: if hasPostmaster { out.acts.append(.signalPostmaster(.reload)) }
         case .fence(let token, let reason): orderedFence(token, reason, &out)
         case .hold(let id, let token, let requestedAt, let milliseconds):

@@ -13,7 +13,7 @@ extension GuardCore {
     static let holdMargin = Duration.seconds(10)
     /// What walsenders get after backends were terminated (D39).
     static let walsenderBudget = Duration.seconds(1)
-    /// How long a stop may continue after the last progress of its checkpoint. Also what walsenders get after that checkpoint.
+    /// How long a stop may continue after its last progress. Also what walsenders get after that checkpoint.
     static let checkpointStallTimeout: Duration = .seconds(3)
     /// SE6: what a live primary gets in a failover. A stop with at most this budget does not wait for its checkpoint.
     static let urgentBudget: Duration = .seconds(1)
@@ -45,7 +45,7 @@ extension GuardCore {
     }
 
     mutating func enforceDeadline(_ out: inout Output) {
-        guard hasLease, lease.mode == .timed, suspension == nil else { return }
+        guard hasLease, lease.mode == .timed, suspension == nil, stopping?.isDrained != true else { return }
         guard let fenceAt = fenceAt(out.now) else {
             return suspendOrFence(reason: "the machine was suspended: the lease has expired (LE1)", &out)
         }
@@ -107,7 +107,7 @@ extension GuardCore {
             out.acts.append(.identifyStranger)
             return sweeping = nil
         }
-        current.nextAt = out.now.advanced(by: Self.sweepInterval(after: current.passes))
+        current.nextAt = out.now.advanced(by: Self.sweepInterval(after: current.emptyPasses > 0 ? 0 : current.passes))
         sweeping = current
     }
 
@@ -167,9 +167,7 @@ extension GuardCore {
 
     /// PR6: nobody came back during a hold; a clean stop now leaves less to recover than GU1 later.
     private mutating func stopBeforeHoldEnds(_ out: inout Output) {
-        guard let stopAt = holdStopAt(out.now), stopAt.raw <= out.now.raw, let fenceAt = fenceAt(out.now) else {
-            return
-        }
+        guard let stopAt = holdStopAt(out.now), stopAt.raw <= out.now.raw, let fenceAt = fenceAt(out.now) else { return }
         beginStop(budget: fenceAt.since(out.now) / 2, &out)
     }
 
@@ -178,7 +176,9 @@ extension GuardCore {
         guard status.state == .primary, hasPostmaster, suspension == nil, lease.mode == .timed, let hold, let end = holdDeadline(at: now)
         else { return nil }
         let early = end.advanced(by: .zero - min(Self.holdMargin, hold.term.duration / 2))
-        guard let leaseEnd = lease.deadline(at: now)?.advanced(by: .zero - stopBudget) else { return early }
+        // Without a daemon nobody renews the lease, so one that outlasts the hold must leave time for the stop too.
+        let margin: Duration = daemonLeftAt == nil ? stopBudget : min(Self.holdMargin, lease.duration / 2)
+        guard let leaseEnd = lease.deadline(at: now)?.advanced(by: .zero - margin) else { return early }
         return leaseEnd.raw > early.raw ? leaseEnd : early
     }
 
@@ -187,7 +187,7 @@ extension GuardCore {
         var due = [fencing?.killAt, sweeping?.nextAt, holdStopAt(now), hasPostmaster ? stopping?.nextAt : nil, lookAt, watchdogWake(now)]
         if let suspension {
             due.append(suspension.wakeAt)
-        } else if let fenceAt = fenceAt(now) {
+        } else if let fenceAt = fenceAt(now), stopping?.isDrained != true {
             due.append(fenceAt)
             due.append(now.advanced(by: Self.readingInterval))
         }

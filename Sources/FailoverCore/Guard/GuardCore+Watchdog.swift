@@ -48,7 +48,7 @@ extension GuardCore {
         let isAtRest = isAtRest(exits: out.exits)
         guard duty.isRunning else {
             let isUseful = isAtRest || (hasLease && isQuickEnough(duty) && duty.mayBeFed(out.now, until: leaseEnd(out.now)))
-            guard isUseful, !isEnding, duty.isTryDue(out.now, underLease: hasLease) else { return }
+            guard isUseful, !isEnding, duty.isTryDue(out.now, underLease: hasLease && !isAtRest) else { return }
             watchdog?.triedAt = out.now
             watchdog?.isAsked = true
             return out.acts.append(.watchdog(.start(duty.settings)))
@@ -79,7 +79,7 @@ extension GuardCore {
     private func isAtRest(exits: Bool) -> Bool {
         guard !status.mayBeWritable else { return false }
         if exits { return status.allProcessesGone }
-        return !hasLease && (status.allProcessesGone || status.state == .standby || status.state == .stopping)
+        return (!hasLease || stopping?.isDrained == true) && (status.allProcessesGone || [.standby, .stopping].contains(status.state))
     }
 
     private func isQuickEnough(_ duty: WatchdogDuty) -> Bool {

@@ -74,7 +74,9 @@ package struct GuardCore: Sendable, Hashable {
         case .suspensionResult(let running): suspensionPassFound(running: running, &out)
         case .useSuspension(let timeout): (status.suspensionTimeoutMilliseconds, daemonLeftAt) = (timeout?.inMilliseconds, nil)
         case .daemonDisconnected: daemonLeftAt = now
-        case .checkpointAdvanced(let bytes): extendStop(checkpointBytes: bytes, now: now)
+        case .shutdownAdvanced(let bytes): stopping?.extend(checkpointBytes: bytes, now: now)
+        case .sendersEnded(let names): status.endedSenders = names
+        case .sessionsEnded: sessionsEnded()
         case .rogueSignal(let signal): rogue(signal, &out)
         case .strangerIdentified(let stranger): strangerIdentified(stranger, &out)
         case .terminate: terminate(&out)
@@ -141,8 +143,18 @@ extension GuardCore {
         /// The next primary waits for this stop, so progress does not extend it.
         var isUrgent: Bool = false
         var checkpointBytes: UInt64?
+        /// LE16: nothing can write any more, so the end of the lease does not cut this stop short.
+        var isDrained: Bool = false
 
         var isClean: Bool { stage == .asked || stage == .terminated }
+
+        /// SW1: only the escalation is postponed, and begins anew.
+        mutating func extend(checkpointBytes: UInt64, now: ClockStamp) {
+            guard isClean, !isUrgent else { return }
+            let stalledAt: ClockStamp = now.advanced(by: GuardCore.checkpointStallTimeout)
+            if stalledAt.raw > nextAt.raw { nextAt = stalledAt }
+            (stage, self.checkpointBytes) = (.asked, checkpointBytes)
+        }
     }
 
     /// GU1.
@@ -176,6 +188,7 @@ extension GuardCore {
         status.clusterID = clusterID
         status.watchdog = watchdogStatus
         status.checkpointBytes = hasPostmaster ? stopping?.checkpointBytes : nil
+        if status.state == .primary { status.endedSenders = nil }
         var effects = out.acts
         if let refusal = out.refusal {
             effects.append(.report(.refused(rule: refusal.rule, reason: refusal.reason, status: status)))

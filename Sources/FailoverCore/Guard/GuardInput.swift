@@ -20,8 +20,12 @@ package enum GuardInput: Sendable, Hashable {
     case useSuspension(timeout: Duration?)
     /// The connection to the daemon has ended. The next daemon begins with `useSuspension`.
     case daemonDisconnected
-    /// The shutdown checkpoint has advanced, and has written `bytes` so far.
-    case checkpointAdvanced(bytes: UInt64)
+    /// Backends exit or the shutdown checkpoint advances, which has written `bytes` so far.
+    case shutdownAdvanced(bytes: UInt64)
+    /// SW1: whose WAL senders this stop has ended so far.
+    case sendersEnded(names: [String])
+    /// LE16: the stopping server has no backend and no WAL sender any more.
+    case sessionsEnded
     /// GU3: something nobody but this guard may do.
     case rogueSignal(RogueSignal)
     /// The answer to `identifyStranger`: the postmaster that runs in the data directory; nil when none was found, only
@@ -84,7 +88,7 @@ package enum PostmasterSignal: String, Sendable, Hashable {
     case reload
     /// What `pg_ctl promote` does.
     case promoteFileAndUSR1
-    /// SIGTERM to every process of the server but the postmaster.
+    /// SIGTERM to the children that `ShutdownWatch.lastResort` names.
     case terminateBackends
 }
 

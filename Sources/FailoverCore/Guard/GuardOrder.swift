@@ -23,10 +23,10 @@ package enum GuardOrder: Sendable, Codable, Hashable {
     case adopt(AdoptionRequest)
     /// Write the `promote` file and send SIGUSR1, as `pg_ctl promote` does.
     case promote(token: FencingToken)
-    /// SIGINT; after `budgetMilliseconds` backends are terminated, 1 s later comes SIGQUIT, S later the kill (D39). A stop
-    /// that got beyond SIGTERM is reported with the cause `fenced`: it was not clean. A shutdown checkpoint that advances
-    /// postpones both steps, unless the budget is at most `GuardCore.urgentBudget`. The lease deadline is never postponed.
-    case stop(budgetMilliseconds: Int64)
+    /// SIGINT; after `budgetMilliseconds` what holds it up is terminated, 1 s later comes SIGQUIT, S later the kill (D39). A stop
+    /// that got beyond SIGTERM is reported with the cause `fenced`: it was not clean. A shutdown that advances postpones both steps,
+    /// unless the budget is at most `GuardCore.urgentBudget`, but not the lease deadline. Without a plan, no consumer is ended earlier.
+    case stop(budgetMilliseconds: Int64, plan: ShutdownPlan? = nil)
     /// SIGHUP to the postmaster, after the settings file changed.
     case reload
     /// Irrevocable kill for this token. Also how a node gives a lease up after its server ended (LE10): then `fenced` is
@@ -137,8 +137,10 @@ package struct GuardStatus: Sendable, Codable, Hashable {
     package var fenceAt: ClockStamp?
     /// D8; nil when none is configured.
     package var watchdog: WatchdogStatus?
-    /// What the shutdown checkpoint has written, while the guard waits for it; nil otherwise.
+    /// What the shutdown has written, while the guard waits for its backends or its checkpoint; nil otherwise.
     package var checkpointBytes: UInt64?
+    /// SW1: who held up a stop and was disconnected. Kept until the server is a primary again, or another stop disconnects somebody.
+    package var endedSenders: [String]?
     /// LE13; nil while the server runs, or does not exist.
     package var suspension: GuardSuspension?
     /// 0: a server whose lease expires is killed. nil: the same, because the guard or its daemon knows no suspension.
@@ -154,6 +156,10 @@ package struct GuardStatus: Sendable, Codable, Hashable {
         highestToken = .never
         highestFenced = .never
         lowered = []
+    }
+
+    package func sendersEnded(since before: GuardStatus) -> [String] {
+        (endedSenders ?? []).filter { before.endedSenders?.contains($0) != true }
     }
 }
 

@@ -25,6 +25,7 @@ extension CandidateSelection {
         }
         if mine.timeline != theirs.timeline { return "SE6: on timeline \(mine.timeline), not \(theirs.timeline)" }
         if mine.lsn < theirs.lsn { return "SE6: \(theirs.lsn - mine.lsn) bytes behind" }
+        if loser.replayRank > winner.replayRank { return "SE18: it needs longer to replay its WAL" }
         if loser.node.tags.priority != winner.node.tags.priority { return "D35: failover_priority \(loser.node.tags.priority / 100)" }
         if loser.pledge.isStopped, !winner.pledge.isStopped { return "SE6: its server is stopped" }
         return "D35: equally advanced, but another node was preferred"

@@ -18,6 +18,9 @@ package struct CandidateSelection: Sendable, Hashable {
         package var promotionObstacle: String?
         /// SE15: the lower, the better.
         package var siteRank: Int = 0
+        /// SE18: how long it needs to replay its WAL.
+        var replayTime: Duration = .zero
+        var replayRank: Int { ReplayForecast.rank(of: replayTime) }
         var isReady: Bool { promotionObstacle == nil }
         var isCascading: Bool { node.tags.replicatefrom != nil }
     }
@@ -130,7 +133,8 @@ package struct CandidateSelection: Sendable, Hashable {
                 // Whose postmaster stands still cannot be promoted.
                 isSuspect: pledge.isStopped && q.suspects.contains(node.name) || report.facts?.refusesSessions == true,
                 hasSlots: report.slotCopies(under: q.state.primary?.token)?.allSatisfy { $0.state == .ready } ?? false,
-                promotionObstacle: report.facts?.readiness?.promotionObstacle, siteRank: q.state.sitePlacement.rank(of: node)))
+                promotionObstacle: report.promotionObstacle(in: q.state), siteRank: q.state.sitePlacement.rank(of: node),
+                replayTime: ReplayForecast.duration(of: pledge, report: report)))
     }
 
     /// SE6: mode `off` within `failover.max_lag_threshold`, or what an operator allowed.
@@ -157,9 +161,7 @@ package struct CandidateSelection: Sendable, Hashable {
         if a.pledge.position != b.pledge.position { return a.pledge.position > b.pledge.position }
         if a.siteRank != b.siteRank { return a.siteRank < b.siteRank }
         if a.isReady != b.isReady { return a.isReady }
-        let backlog: UInt64 = 64 << 20
-        let slow = (a.pledge.position.lsn - a.pledge.replayed > backlog, b.pledge.position.lsn - b.pledge.replayed > backlog)
-        if slow.0 != slow.1 { return slow.1 }
+        if a.replayRank != b.replayRank { return a.replayRank < b.replayRank }
         if a.node.tags.priority != b.node.tags.priority { return a.node.tags.priority > b.node.tags.priority }
         if a.pledge.isStopped != b.pledge.isStopped { return b.pledge.isStopped }
         if a.isCascading != b.isCascading { return b.isCascading }

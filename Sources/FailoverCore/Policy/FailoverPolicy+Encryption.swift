@@ -1,21 +1,15 @@
 import ClusterModel
 
 /// AG24: replication between members becomes encrypted step by step, so that no stream breaks: first every server offers TLS, then
-/// everybody insists on it, then the servers do.
+/// everybody insists on it, then the servers do. No step is taken back.
 extension FailoverPolicy {
-    /// How long a server has to be without TLS before nobody insists on it any more: a server that was just taken over has other
-    /// settings for a moment.
-    static let patienceWithoutTLS = Duration.seconds(10)
-
     func encryptReplication(_ c: PolicyContext, _ d: inout PolicyDecision) {
         guard let cluster = c.state.cluster, c.state.requiresProof, !c.state.isStandby, c.state.barrier == nil,
-            c.state.operation == nil, let primary = c.state.primary, primary.phase == .serving
+            c.state.operation == nil, let primary = c.state.primary, primary.phase == .serving,
+            // A step makes the replicas connect again, and one of version 1.2.0 does not test that first (AG22).
+            c.state.dataNodes.allSatisfy({ c.fresh($0.name)?.loginRefusal == nil })
         else { return }
         let servers = c.state.dataNodes.map { c.fresh($0.name)?.facts?.server }
-        if c.state.encryption != nil, let since = memory.withoutTLSSince, c.now.since(since) >= FailoverPolicy.patienceWithoutTLS {
-            // An operator has turned it off, or given it a certificate that does not serve. Replication goes on as it can.
-            return d.propose(.encryptReplication(nil), ["AG24"])
-        }
         switch c.state.encryption {
         case nil:
             let allOffer = servers.allSatisfy { $0?.encryption?.isProven == true }
@@ -30,18 +24,6 @@ extension FailoverPolicy {
             // Streams of other programs with the same role would be refused when they connect again.
             if isComplete, replicas.allSatisfy({ $0.isEncrypted != false }) { d.propose(.encryptReplication(.enforced), ["AG24"]) }
         case .enforced: return
-        }
-    }
-}
-
-extension PolicyMemory {
-    mutating func observeEncryption(_ c: PolicyContext) {
-        let known = c.state.dataNodes.map { c.fresh($0.name)?.facts?.server?.encryption }
-        if known.contains(where: { $0.map { !$0.isOn || (!$0.isProven && $0.problem != nil) } ?? false }) {
-            withoutTLSSince = withoutTLSSince ?? c.now
-        } else if !known.contains(nil) {
-            // Of a node that is silent for a moment the last word counts.
-            withoutTLSSince = nil
         }
     }
 }

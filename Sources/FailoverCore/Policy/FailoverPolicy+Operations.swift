@@ -54,11 +54,18 @@ extension FailoverPolicy {
             return
         }
         askForPledges(operation, c, &d)
-        let selection = CandidateSelection(question(operation, c))
+        let asked: CandidateSelection.Question = question(operation, c)
+        let selection = CandidateSelection(asked)
         let candidate = selection.candidates.first
         memory.provenSince = candidate?.isLossless == true ? memory.provenSince ?? c.now : nil
         guard let candidate, isTimeToDecide(candidate, operation, c) else {
             explain(selection, operation, c, &d)
+            return
+        }
+        if memory.fetch.begin(selection: selection, question: asked, now: c.now) { d.pledgeBallot = operation.ballot }
+        if let fetch: WALFetch = memory.fetch.awaited(pledges: memory.pledges, c) {
+            d.fetch = fetch
+            memory.explanation = "SE19: \"\(fetch.node)\" fetches the last WAL from \"\(fetch.source)\", which replays more slowly"
             return
         }
         guard let basis = basis(for: candidate.node, c) else {
@@ -156,9 +163,9 @@ extension FailoverPolicy {
         let node = candidate.node
         guard let incarnation = c.fresh(node.name)?.guardStatus?.incarnation else { return }
         let mode = c.state.synchronous.mode
-        let rule = SynchronousPolicy.initialRule(
-            token: operation.ballot, primary: .init(node: node.name, dataID: candidate.pledge.dataID),
-            followers: mode == .off ? [] : followers(of: candidate, c), state: c.state)
+        let primary: AckRule.Member = AckRule.Member(node: node.name, dataID: candidate.pledge.dataID)
+        let rule: AckRule = FirstRule(token: operation.ballot, primary: primary, position: candidate.pledge.position, context: c)
+            .afterFailover(pledges: memory.pledges)
         let certificate = LossCertificate(
             operationID: operation.id, oldToken: operation.fromToken, newToken: operation.ballot, mode: c.state.synchronous.promisedMode,
             rules: c.state.synchronous.rules,
@@ -173,19 +180,6 @@ extension FailoverPolicy {
             mode: mode, dropsOlderRules: !candidate.isLossless, certificate: certificate,
             operationID: operation.id)
         d.propose(.assignPrimary(assignment), ["LE8", "SE4", "SE6", "SE8"])
-    }
-
-    /// SE8: pledged nodes not ahead of the candidate that can stream from it at once (D22).
-    private func followers(of candidate: CandidateSelection.Candidate, _ c: PolicyContext) -> [AckRule.Member] {
-        c.state.dataNodes.compactMap { node in
-            guard node.name != candidate.node.name, node.standing == .ready,
-                c.state.mayBeSynchronous(node, under: candidate.node.name),
-                let pledge = memory.pledges[node.name], !pledge.isStopped, pledge.dataID == node.dataID,
-                pledge.position <= candidate.pledge.position,
-                pledge.position.timeline == candidate.pledge.position.timeline
-            else { return nil }
-            return AckRule.Member(node: node.name, dataID: node.dataID)
-        }
     }
 
     private mutating func explain(
@@ -257,14 +251,16 @@ extension FailoverPolicy {
         guard let primary = c.state.primary, primary.phase == .serving else { return }
         let waited = memory.timeInPhase(c.now)
         let others = c.state.dataNodes.filter { $0.name != primary.node && c.fresh($0.name) != nil && $0.standing == .ready }
-        let late = others.filter { memory.lostSince[$0.name] != nil && !followsIndirectly($0, primary, c) }.map(\.name.rawValue)
+        let late = others.filter { memory.lostSince[$0.name] != nil && !followsIndirectly($0, primary, c) }.map(\.name)
         let known = c.fresh(primary.node)?.facts?.server != nil
-        guard (late.isEmpty && known && waited >= .milliseconds(300)) || waited >= settings.settleTimeout else { return }
-        let note = late.isEmpty ? "" : "; not yet streaming: \(late.joined(separator: ", "))"
+        // SE18: one that has much to replay is not waited for, if another one streams.
+        let isComplete: Bool = late.isEmpty || (late.count < others.count && !late.contains { ReplayForecast.isBrief(on: c.fresh($0)) })
+        guard (isComplete && known && waited >= .milliseconds(300)) || waited >= settings.settleTimeout else { return }
+        let note: String = late.isEmpty ? "" : "; not yet streaming: \(late.map(\.rawValue).joined(separator: ", "))"
         d.propose(
             .finishOperation(
                 id: operation.id, result: .succeeded,
-                message: "\(primary.node) is the primary (timeline \(primary.timeline))\(note)"), ["SE10"])
+                message: "\(primary.node) is the primary (timeline \(primary.timeline))\(note)\(operation.endedSenders(c))"), ["SE10"])
     }
 
     // MARK: switchover
@@ -292,21 +288,27 @@ extension FailoverPolicy {
         guard operation.kind != .standbyDemote else {
             return advance(operation, .stop, "\(operation.from?.rawValue ?? "") shuts down", &d)
         }
-        guard let lag = lag(of: operation.to, c), lag <= settings.replicaMaxLagBytes else {
-            if memory.timeWithoutProgress(c.now) >= settings.checkpointTimeout {
-                finish(operation, .failed, "the target is too far behind; nothing was changed", c, &d)
+        memory.progressAt = c.now
+        guard memory.catchUp.hasCaughtUp(target: operation.to, c) else {
+            memory.explanation = "SW7: the primary serves until \"\(operation.to?.rawValue ?? "")\" has replayed its WAL"
+            if memory.catchUp.timeWithoutGain(now: c.now) >= settings.checkpointTimeout {
+                finish(operation, .failed, "the target does not catch up with the primary's WAL; nothing was changed", c, &d)
             }
             return
         }
-        if drain(operation, c).isPrepared { advance(operation, .hold, "new sessions wait", &d) }
+        if drain(operation, c).isPrepared { advance(operation, .hold, "new sessions wait", &d) } else { drain(operation, c).release(&d) }
     }
 
-    private func holdSessions(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
-        if let detail = drain(operation, c).stopDetail(primary: operation.from) { advance(operation, .stop, detail, &d) }
+    private mutating func holdSessions(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
+        switch memory.catchUp.judgeHold(target: operation.to, c) {
+        case .ready: if let detail = drain(operation, c).stopDetail(primary: operation.from) { advance(operation, .stop, detail, &d) }
+        case .behind: break
+        case .failed: finish(operation, .failed, "the target fell behind in replay while transactions ended; the primary goes on", c, &d)
+        }
     }
 
     private mutating func stopAndReceive(_ operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
-        if c.fresh(operation.from)?.guardStatus?.checkpointBytes != nil { noteProgress(of: "the primary's shutdown checkpoint", c) }
+        if c.fresh(operation.from)?.guardStatus?.checkpointBytes != nil { noteProgress(of: "the primary's shutdown", c) }
         let waited = memory.timeWithoutProgress(c.now)
         guard let report = c.fresh(operation.from), let status = report.guardStatus, status.postmasterPID == nil,
             status.allProcessesGone, let stopped = report.stopped
@@ -341,19 +343,10 @@ extension FailoverPolicy {
     ) {
         guard let to = operation.to, let node = c.state.nodes[to], let status = target.guardStatus else { return }
         let mode = c.state.synchronous.mode
-        // SW5: the old primary's own answer gives the bound; other replicas that have it as well form the set.
-        let members =
-            mode == .off
-            ? []
-            : c.state.dataNodes.compactMap { other -> AckRule.Member? in
-                guard other.name != to, other.name != operation.from, other.standing == .ready, c.state.mayBeSynchronous(other, under: to),
-                    let report = c.fresh(other.name), report.facts?.server?.isInRecovery == true,
-                    report.facts?.dataID == other.dataID, let theirs = report.position, theirs <= position
-                else { return nil }
-                return AckRule.Member(node: other.name, dataID: other.dataID)
-            }
-        let rule = SynchronousPolicy.initialRule(
-            token: operation.ballot, primary: .init(node: to, dataID: target.facts?.dataID), followers: members, state: c.state)
+        let primary: AckRule.Member = AckRule.Member(node: to, dataID: target.facts?.dataID)
+        let rule: AckRule = FirstRule(token: operation.ballot, primary: primary, position: position, context: c)
+            .afterSwitchover(from: operation.from)
+        // SW5: the old primary's own answer gives the bound.
         let certificate = LossCertificate(
             operationID: operation.id, oldToken: operation.fromToken, newToken: operation.ballot, mode: mode,
             rules: c.state.synchronous.rules, answers: [.init(node: to, position: position)], silent: [],
@@ -384,12 +377,5 @@ extension FailoverPolicy {
             return advance(operation, .pledge, "the old primary could not be started again", &d)
         }
         d.orders[from] = .restartInPlace(operation.fromToken)
-    }
-
-    private func lag(of node: NodeName?, _ c: PolicyContext) -> UInt64? {
-        guard let primary = c.state.primary, let end = c.fresh(primary.node)?.facts?.server?.flushLSN,
-            let position = c.fresh(node)?.position
-        else { return nil }
-        return end - position.lsn
     }
 }

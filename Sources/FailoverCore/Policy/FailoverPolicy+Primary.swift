@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// DE1 to DE6: when the primary is to be replaced or restarted.
+/// DE1 to DE6, DE12: when the primary is to be replaced or restarted.
 extension FailoverPolicy {
     /// A failure of the primary replaces a switchover that has not promoted anybody yet, instead of waiting for its limits.
     mutating func watchPrimary(during operation: OperationRecord, _ c: PolicyContext, _ d: inout PolicyDecision) {
@@ -42,6 +42,8 @@ extension FailoverPolicy {
             return
         } else if let status = report?.guardStatus, status.state == .armed, status.postmasterPID != nil {
             startFailover(c, &d, ["D32"], "the server of \"\(primary.node)\" runs as a standby under its lease")
+        } else if memory.racesReplay == primary.token, report != nil, hasPromptAlternative(to: primary, c) {
+            startFailover(c, &d, ["DE1", "SE18"], "the postmaster on \"\(primary.node)\" ended unexpectedly, and its recovery is not over")
         } else if let fault = diskFault(of: primary, report, c) {
             failOverIfAnotherNodeIsWell(from: primary, rules: ["DE4", "DE6", "D64"], reason: fault, c, &d)
         } else if let silence = silence(of: primary, report, c) {
@@ -59,6 +61,20 @@ extension FailoverPolicy {
         }
     }
 
+    /// DE12. A replacement also cites DE3, which makes the old primary the last choice.
+    mutating func remedyRefusedLogins(_ c: PolicyContext, _ d: inout PolicyDecision) {
+        let step: LoginRemedy.Step? = LoginRemedy(context: c).step { (primary: PrimaryRecord) -> Bool in
+            hasProvableAlternative(to: primary, c)
+                && alternatives(to: primary.node, c).contains { memory.successors.isWell($0, now: c.now) }
+        }
+        switch step {
+        case .restart(let directive): d.propose(.publishDirective(directive), ["DE12"])
+        case .replace(let reason): startFailover(c, &d, ["DE12", "DE3"], reason)
+        case .explain(let text): if c.state.operation == nil, memory.explanation.isEmpty { memory.explanation = text }
+        case nil: break
+        }
+    }
+
     /// DE4, DE6: an I/O error counts at once, a stall after `failover.disk_stall_timeout`.
     private func diskFault(of primary: PrimaryRecord, _ report: NodeReport?, _ c: PolicyContext) -> String? {
         guard let since = memory.storageBadSince else { return nil }
@@ -72,7 +88,7 @@ extension FailoverPolicy {
     ///
     /// A postmaster that was stopped alone leaves a working server behind, to which nobody new can connect: the kernel says so itself.
     private func silence(of primary: PrimaryRecord, _ report: NodeReport?, _ c: PolicyContext) -> String? {
-        if report?.facts?.refusesSessions == true {
+        if report?.facts?.isPostmasterStopped == true {
             return "the postmaster on \"\(primary.node)\" was stopped by a signal, and accepts no connections"
         }
         guard let since = memory.unresponsiveSince else { return nil }
@@ -123,7 +139,8 @@ extension FailoverPolicy {
         return true
     }
 
-    /// DE1: promote when somebody else can be proven lossless, else restart in place.
+    /// DE1: promote when somebody else can be proven lossless and would commit at once, else restart in place. The replicas replay
+    /// meanwhile, and whoever is ready first takes over.
     private mutating func afterCrash(
         _ primary: PrimaryRecord, _ report: NodeReport, _ c: PolicyContext, _ d: inout PolicyDecision
     ) {
@@ -138,8 +155,9 @@ extension FailoverPolicy {
             switch settings.onPostmasterCrash {
             case .promote: true
             case .restart: restartFailed
-            case .auto: restartFailed || hasProvableAlternative(to: primary, c)
+            case .auto: restartFailed || hasPromptAlternative(to: primary, c)
             }
+        if !mayPromote, settings.onPostmasterCrash == .auto, hasProvableAlternative(to: primary, c) { memory.racesReplay = primary.token }
         if mayPromote, hasAlternative(to: primary.node, c) {
             startFailover(c, &d, ["DE1"], "the postmaster on \"\(primary.node)\" ended unexpectedly")
         } else {
@@ -157,6 +175,11 @@ extension FailoverPolicy {
             }
             return facts.server?.isInRecovery == true && facts.readiness?.difference == nil
         }.map(\.name)
+    }
+
+    private func hasPromptAlternative(to primary: PrimaryRecord, _ c: PolicyContext) -> Bool {
+        hasProvableAlternative(to: primary, c)
+            && ReplayForecast.isTakeoverBrief(by: alternatives(to: primary.node, c), from: primary.node, c)
     }
 
     /// Whether enough members of the synchronous set answer at all, so that their pledges will cover every rule; without

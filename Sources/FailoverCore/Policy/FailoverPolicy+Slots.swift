@@ -8,11 +8,12 @@ package enum SlotForecast {
         /// nil: the node has not looked yet.
         package var state: SlotCopy.State?
         package var reason: String?
+        package var isReadyForSwitchover: Bool
     }
 
     /// The first logical slot that the node does not have yet and will get.
     package static func awaited(of primary: ServerFacts, on candidate: NodeReport, under token: FencingToken?) -> Fate? {
-        fates(of: primary, on: candidate, under: token).first { $0.state != .ready && $0.state != .impossible }
+        fates(of: primary, on: candidate, under: token).first { !$0.isReadyForSwitchover && $0.state != .impossible }
     }
 
     /// - Parameters:
@@ -22,7 +23,7 @@ package enum SlotForecast {
         let copies = candidate.slotCopies(under: token)
         return primary.slots.carried.map { slot in
             let copy = copies?.first { $0.name == slot.name }
-            return Fate(slot: slot.name, state: copy?.state, reason: copy?.reason)
+            return Fate(slot: slot.name, state: copy?.state, reason: copy?.reason, isReadyForSwitchover: copy?.isReadyForSwitchover == true)
         }
     }
 }
@@ -32,6 +33,6 @@ extension NodeReport {
     /// at again: nobody knows yet what this one keeps for it.
     package func slotCopies(under token: FencingToken?) -> [SlotCopy]? {
         guard let slotsUnder, slotsUnder != token else { return slotCopies }
-        return slotCopies?.map { $0.state == .ready ? SlotCopy($0.name, .settling, reason: "the primary has just changed") : $0 }
+        return slotCopies?.map { $0.isReadyForSwitchover ? SlotCopy($0.name, .settling, reason: "the primary has just changed") : $0 }
     }
 }

@@ -2,7 +2,8 @@ import ClusterModel
 
 /// What the leader keeps in order while nothing urgent happens: standings, synchronous set, pauses, directives, lease mode.
 extension FailoverPolicy {
-    func keepOrder(_ c: PolicyContext, _ d: inout PolicyDecision) {
+    mutating func keepOrder(_ c: PolicyContext, _ d: inout PolicyDecision) {
+        remedyRefusedLogins(c, &d)
         clearBarrier(c, &d)
         settleSynchronous(c, &d)
         takeFileTags(c, &d)
@@ -16,7 +17,6 @@ extension FailoverPolicy {
         endHold(c, &d)
         endlessLease(c, &d)
         keepLeaseTerms(c, &d)
-        requireProof(c, &d)
         encryptReplication(c, &d)
     }
 

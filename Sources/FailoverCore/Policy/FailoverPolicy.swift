@@ -16,21 +16,20 @@ package struct FailoverPolicy: Sendable {
         var d = PolicyDecision()
         memory.observe(c)
         if c.state.operation == nil { memory.explanation = "" }
-        fenceStrangers(c, &d)
-        noteRivals(c, &d)
+        memory.secondWriters.evaluate(context: c, decision: &d)
         lowerLeaseIfNeeded(c, &d)
-        if let command = upgrades.nextCommand(context: c, settings: settings) { d.propose(.upgradePostgres(command), ["AG27"]) }
+        if let command = upgrades.nextCommand(context: c, settings: settings) { d.propose(command, ["AG27"]) }
         if let operation = c.state.operation {
             if !replaceLostSwitchover(operation, c, &d), !UnloggedStop.abandon(operation: operation, c, &d) { drive(operation, c, &d) }
             if d.command == nil { watchPrimary(during: operation, c, &d) }
         } else if let standby = c.state.standby, standby.endedBy == nil {
             keepFollowing(standby, c, &d)
-        } else if c.state.postgresUpgrade?.suspendsFailover != true {
+        } else if !UpgradeStop.keepsPrimaryStopped(in: c.state) {
             watchPrimary(c, &d)
         }
         if d.command == nil { keepOrder(c, &d) }
         // D29: while a writable server is seen elsewhere nobody is appointed.
-        if d.splitBrain, case .assignPrimary = d.command {
+        if d.splitBrain || memory.secondWriters.isSuspected, case .assignPrimary = d.command {
             d.command = nil
             memory.explanation = "D29: a writable server without the current fencing token was detected; no node is promoted"
         }
@@ -82,47 +81,6 @@ package struct FailoverPolicy: Sendable {
         d.propose(.finishOperation(id: operation.id, result: result, message: message), ["D40"])
     }
 
-    // MARK: DE8
-
-    /// A writable server without the current token is fenced, and shown as split brain.
-    private func fenceStrangers(_ c: PolicyContext, _ d: inout PolicyDecision) {
-        for (name, timed) in c.reports.sorted(by: { $0.key < $1.key }) where c.isFresh(timed) {
-            guard let status = timed.report.guardStatus else { continue }
-            // D68: shown, and left alone until somebody says which one counts.
-            if c.state.mayRunUnleased(name) { continue }
-            if isStranger(status, on: name, c) {
-                // Its agent has the same facts and fences by itself (AG1); nobody is appointed and nothing routed until then.
-                d.splitBrain = true
-                continue
-            }
-            guard status.mayBeWritable, status.postmasterPID != nil, timed.report.facts?.server?.isInRecovery == false,
-                let token = status.token
-            else { continue }
-            guard token != c.state.primary?.token || name != c.state.primary?.node else { continue }
-            d.orders[name] = .fence(token, reason: "DE8: writable without the current fencing token")
-            d.splitBrain = true
-        }
-    }
-
-    /// D68: two servers claim to be the restored cluster's primary.
-    private func noteRivals(_ c: PolicyContext, _ d: inout PolicyDecision) {
-        guard c.state.barrier != nil else { return }
-        let writable = c.state.dataNodes.filter { node in
-            guard let server = c.fresh(node.name)?.facts?.server else { return false }
-            return !server.isInRecovery && server.systemIdentifier == c.state.systemIdentifier
-        }
-        if writable.count > 1 { d.splitBrain = true }
-    }
-
-    /// AS4: a server of this cluster's data runs writable that no guard started or adopted.
-    private func isStranger(_ status: GuardStatus, on name: NodeName, _ c: PolicyContext) -> Bool {
-        guard c.state.lastToken > .never || c.state.isStandby else { return false }
-        // Adopted before the first token, which then went elsewhere.
-        if status.state == .primary, status.token == nil { return c.state.primary?.node != name }
-        guard status.postmasterPID == nil, let stranger = status.stranger, stranger.mayBeWritable else { return false }
-        return stranger.systemIdentifier == nil || stranger.systemIdentifier == c.state.systemIdentifier
-    }
-
     private func lowerLeaseIfNeeded(_ c: PolicyContext, _ d: inout PolicyDecision) {
         guard memory.wantsTimedLease, c.state.leases.mode == .sole, let primary = c.state.primary else { return }
         let lowering = GuardLowering.timed(durationMilliseconds: c.state.leases.durationMilliseconds)
@@ -149,7 +107,7 @@ package struct PolicyContext: Sendable {
     package var reportMaxAge: Duration
     /// When this leader's daemon started; nil: long ago.
     package var startedAt: ClockStamp?
-    /// Milliseconds since 1970, for display only (D9).
+    /// Milliseconds since 1970, for display (D9) and for the limits of DE12.
     package var wallTime: Int64 = 0
     package init(
         state: ClusterState, reports: [NodeName: TimedReport], ledger: LeaseLedger, now: ClockStamp, leader: NodeName,
@@ -185,6 +143,8 @@ package struct PolicyDecision: Sendable {
     package var rules: [String] = []
     /// Ask every data node to pledge this ballot.
     package var pledgeBallot: FencingToken?
+    /// SE19: goes with every request for pledges.
+    package var fetch: WALFetch?
     package var orders: [NodeName: NodeOrder] = [:]
     /// With an appointment: why each other node was not chosen (L01).
     package var notChosen: [(node: NodeName, reason: String)] = []

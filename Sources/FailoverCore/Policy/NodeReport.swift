@@ -35,8 +35,6 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var stateMark: StateMark?
     /// nil: no virtual address is configured there.
     package var address: VirtualAddressView?
-    /// The members that proved the cluster's secret on every connection with this node; nil from one that cannot tell.
-    package var provenPeers: [MemberID]?
     /// The `FeatureLevel` of the node's program; nil from a member that does not say.
     package var programLevel: UInt32?
     /// What the node's file says of its part in the cluster; nil from a member that does not say.
@@ -68,6 +66,10 @@ package struct NodeReport: Sendable, Codable, Hashable {
     package var upgrade: UpgradeReport?
     /// DE3: a health check has gone unanswered for a while, so `facts` may be out of date; nil otherwise.
     package var isCheckOverdue: Bool?
+    /// DE8: it knows that its fencing token has ended, and has current evidence that its server is writable; nil otherwise.
+    package var isSecondWriter: Bool?
+    /// SE18: how fast its replica replays; nil while it keeps up, and from a member that does not say.
+    package var replayBytesPerSecond: UInt64?
     /// `node.site`.
     package var site: String?
 

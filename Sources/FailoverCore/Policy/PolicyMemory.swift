@@ -10,6 +10,7 @@ struct PolicyMemory: Sendable {
     private var ballot = FencingToken.never
     var pledgesAskedAt: ClockStamp?
     var provenSince: ClockStamp?
+    var fetch: WALFetchAttempt = WALFetchAttempt()
     /// Nodes whose promotion failed in the running operation (SE10).
     var excluded: Set<NodeName> = []
     /// When the running operation entered its phase, as this leader saw it.
@@ -22,6 +23,9 @@ struct PolicyMemory: Sendable {
     /// The old primary of the running switchover was seen stopped without a shutdown checkpoint.
     var wasShutdownForced: Bool = false
     var switchoverSlots: SwitchoverSlotWatch = SwitchoverSlotWatch()
+    var catchUp: CatchUpWatch = CatchUpWatch()
+    /// DE1: the crashed server of this token is restarted only because the replicas have much to replay.
+    var racesReplay: FencingToken?
     /// When the recovery or the shutdown checkpoint of the serving primary last advanced.
     private(set) var primaryProgressAt: ClockStamp?
     private var copiedBytes: [NodeName: UInt64] = [:]
@@ -50,10 +54,9 @@ struct PolicyMemory: Sendable {
     private(set) var crashSince: ClockStamp?
     private(set) var crashes: [ClockStamp] = []
     var expiredSince: ClockStamp?
+    var secondWriters: SecondWriterWatch = SecondWriterWatch()
     /// The node that should stream from the followed cluster and cannot, since when.
     var lostSource: (node: NodeName, since: ClockStamp)?
-    /// A member's server offers no TLS.
-    var withoutTLSSince: ClockStamp?
 
     func countsTime(_ state: ClusterState) -> Bool {
         let isIncomplete = state.synchronous.current?.members.contains { lostSince[$0.node] != nil } ?? false
@@ -63,7 +66,7 @@ struct PolicyMemory: Sendable {
 
     mutating func receive(_ pledge: Pledge, now: ClockStamp) {
         guard pledge.ballot == ballot else { return }
-        pledges[pledge.node] = pledge
+        pledges[pledge.node] = fetch.withoutFetchedPositions(pledge)
         if pledgeArrivals[pledge.node] == nil { pledgeArrivals[pledge.node] = now }
     }
 
@@ -75,7 +78,6 @@ struct PolicyMemory: Sendable {
         observeDisks(c)
         successors.observe(c)
         observeSource(c)
-        observeEncryption(c)
         let single = c.state.dataNodes.count == 1
         oneDataNodeSince = single ? oneDataNodeSince ?? c.now : nil
         if !single, c.state.leases.mode == .timed { wantsTimedLease = false }
@@ -113,6 +115,7 @@ struct PolicyMemory: Sendable {
             excluded = []
             wasShutdownForced = false
             switchoverSlots = SwitchoverSlotWatch()
+            catchUp = CatchUpWatch()
         }
         let wantedBallot = operation?.ballot ?? .never
         if wantedBallot != ballot {
@@ -121,6 +124,7 @@ struct PolicyMemory: Sendable {
             pledgeArrivals = [:]
             pledgesAskedAt = nil
             provenSince = nil
+            fetch = WALFetchAttempt()
         }
         let key = operation.map { "\($0.id)/\($0.phase.rawValue)/\($0.ballot)" } ?? ""
         if key != phaseKey {
@@ -177,6 +181,7 @@ struct PolicyMemory: Sendable {
         // A server that is suspended or waits for its disk has a reason not to answer, and DE2 or DE4 decides.
         let isSilent = runs && report.facts?.server == nil && !isSuspended && report.facts?.storage != .stalled
         unresponsiveSince = isSilent ? unresponsiveSince ?? c.now : nil
+        if runs, report.facts?.server != nil { racesReplay = nil }
         if report.isStoppingOrRecovering { primaryProgressAt = c.now }
         if report.facts?.storage == .stalled { primaryStalledAt = c.now }
         let bad = report.facts?.storage == .stalled || report.facts?.storage == .broken

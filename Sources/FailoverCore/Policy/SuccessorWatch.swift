@@ -27,11 +27,11 @@ struct SuccessorWatch: Sendable {
                 continue
             }
             let answers = report.facts?.server != nil && report.facts?.stoppedMilliseconds == nil && report.isCheckOverdue != true
-            if !answers || report.facts?.storage != .healthy { unwellAt[node.name] = context.now }
+            if !answers || report.facts?.storage != .healthy || report.loginRefusal != nil { unwellAt[node.name] = context.now }
         }
     }
 
-    /// Its server answers and its disk works.
+    /// Its server answers and accepts logins, and its disk works.
     func isWell(_ node: NodeName, now: ClockStamp) -> Bool { Self.isLongAgo(unwellAt[node], now: now) }
 
     /// DE2: why a failover could promote nobody; nil if it may.

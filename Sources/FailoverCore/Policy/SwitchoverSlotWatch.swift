@@ -13,7 +13,7 @@ struct SwitchoverSlotWatch: Sendable {
         let fates = SlotForecast.fates(of: primary, on: target, under: context.state.primary?.token)
         let abandoned = self.abandoned ?? Set(fates.filter { $0.state == .impossible }.map(\.slot))
         self.abandoned = abandoned
-        return fates.first { $0.state != .ready && !($0.state == .impossible && abandoned.contains($0.slot)) }
+        return fates.first { !$0.isReadyForSwitchover && !($0.state == .impossible && abandoned.contains($0.slot)) }
     }
 
     /// The first slot that was created, or whose copy was invalidated, while sessions were drained and the primary stopped.

@@ -20,7 +20,7 @@ package enum SynchronousPolicy {
         // A replica that could not take over must not be the only one that has a commit.
         let ready: [AckRule.Member] = possible.filter { (member: AckRule.Member) -> Bool in
             let report: NodeReport? = reports[member.node]?.report
-            return report?.facts?.readiness?.promotionObstacle == nil && report?.facts?.server?.applyDelay == nil
+            return report?.promotionObstacle(in: state) == nil && report?.facts?.server?.applyDelay == nil
                 && state.nodes[member.node].map(state.sitePlacement.mayTakeOver) == true
         }
         var members = preferred(possible, ready: ready, isExact: settings.namesStandbys, under: primary.node, state)

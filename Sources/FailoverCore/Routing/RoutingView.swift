@@ -33,7 +33,6 @@ package struct RoutingView: Sendable {
     package var table: RoutingTable {
         var table = RoutingTable()
         table.splitBrain = splitBrain
-        table.enforcesAccess = state.enforcesAccessRules
         table.switchover = switchover
         table.upgradeHoldLimit = holdingUpgrade.map { .milliseconds($0.maxPauseMilliseconds) }
         if let upgrade = holdingUpgrade, upgrade.phase == .hold || upgrade.phase == .stop { table.drainingUpgrade = upgrade.id }
@@ -47,8 +46,6 @@ package struct RoutingView: Sendable {
         }
         table.silentReplicas = silentReplicas
         table.clientTimeouts = clientTimeouts
-        let encryption = state.dataNodes.compactMap { reports[$0.name]?.report.facts?.server?.encryption }.filter(\.isOn)
-        table.isPlain = !encryption.isEmpty && encryption.allSatisfy { $0.isForMembers == true }
         for node in state.dataNodes where node.drained && node.name != state.primary?.node {
             table.drained[node.name] = RoutingTable.Drain(limit: node.drainMilliseconds.map { .milliseconds($0) })
         }
@@ -113,7 +110,8 @@ package struct RoutingView: Sendable {
     private var holdingUpgrade: PostgresUpgrade? {
         guard let upgrade = state.postgresUpgrade else { return nil }
         let awaitsPrimary: Bool = (upgrade.phase == .promote || upgrade.phase == .undo) && state.primary?.phase != .serving
-        return upgrade.phase == .hold || upgrade.suspendsFailover || awaitsPrimary ? upgrade : nil
+        let isRestarting: Bool = upgrade.phase == .rolledBack && UpgradeStop.directive(in: state) != nil
+        return upgrade.phase == .hold || upgrade.suspendsFailover || awaitsPrimary || isRestarting ? upgrade : nil
     }
 
     /// PX14.
@@ -121,7 +119,8 @@ package struct RoutingView: Sendable {
         guard let operation = state.operation, operation.kind == .switchover, isHolding || operation.phase == .checkpoint,
             let target = operation.to.flatMap({ state.nodes[$0] })
         else { return nil }
-        return RoutingTable.Switchover(id: operation.id, target: backend(target))
+        let releases: Bool = SessionDrain.releasesIdleSessions(of: operation, in: state)
+        return RoutingTable.Switchover(id: operation.id, target: backend(target), releasesIdleSessions: releases)
     }
 
     /// PX4: why a data node is out of rotation for the replica port; nil: it is in.

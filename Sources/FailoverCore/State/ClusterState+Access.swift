@@ -2,12 +2,11 @@ import ClusterModel
 
 /// The cluster's access rules (decision 0054).
 extension ClusterState {
-    /// Whether the proxies refuse the clients that the rules would refuse on a direct connection. A cluster that was created with
-    /// access rules does from its first entry on; an upgraded one does after `hba enforce`.
+    /// Whether proxies of 1.2.0 apply the access rules. Later ones always do.
     package var enforcesAccessRules: Bool { accessEnforcement ?? isCreatedWithAccessRules }
 
-    /// The first server's rules have yet to become the cluster's.
-    package var awaitsFirstAccessRules: Bool { accessRules == nil && isCreatedWithAccessRules }
+    /// The primary's rules have yet to become the cluster's.
+    package var awaitsFirstAccessRules: Bool { accessRules == nil }
 
     /// `finalizeUpgrade` gives an older cluster the same level, so it also sets `accessEnforcement`.
     private var isCreatedWithAccessRules: Bool { accessEnforcement == nil && cluster?.finalizedLevel ?? 0 >= FeatureLevel.accessRules }

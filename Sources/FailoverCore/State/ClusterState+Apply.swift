@@ -62,7 +62,7 @@ extension ClusterState {
             accessEnforcement = enforcesAccessRules
             cluster?.finalizedLevel = level
         case .registerNode(let record): try registerNode(record)
-        case .removeNode(let name, let memberID): try removeNode(name, memberID)
+        case .removeNode(let name, let memberID): try removeNode(name, memberID, isFinal: entry.rules.contains("RA11"))
         case .setSystemIdentifier(let id, let timeline): try setSystemIdentifier(id, timeline)
         case .setStanding(let node, let memberID, let from, let to, let dataID, let reason):
             try setStanding(node, memberID, from: from, to: to, dataID: dataID, reason: reason)
@@ -206,10 +206,8 @@ extension ClusterState {
         guard !isNewDataNode || others.isEmpty || leases.mode == .timed else {
             throw Rejection("LE12", "the lease has no end while there is one data node; it must be timed first")
         }
-        if let known = nodes[record.name] {
-            try update(known, with: record)
-            return
-        }
+        removed = removed?.forgetting(record)
+        if let known = nodes[record.name] { return try update(known, with: record) }
         guard nodes.count < Caps.nodes else { throw Rejection("CS4", "at most \(Caps.nodes) nodes") }
         guard node(record.memberID) == nil else { throw Rejection("CS4", "the member id belongs to another name") }
         nodes[record.name] = record
@@ -238,7 +236,7 @@ extension ClusterState {
         nodes[record.name] = merged
     }
 
-    private mutating func removeNode(_ name: NodeName, _ memberID: MemberID) throws(Rejection) {
+    private mutating func removeNode(_ name: NodeName, _ memberID: MemberID, isFinal: Bool) throws(Rejection) {
         guard let record = nodes[name], record.memberID == memberID else {
             throw Rejection("CS4", "node \"\(name)\" is not registered with this member id")
         }
@@ -249,11 +247,10 @@ extension ClusterState {
             throw Rejection("no_operation_in_progress", "operation \(operation?.id ?? "") names it")
         }
         nodes[name] = nil
+        if isFinal { removed = RemovedNodes(adding: record, to: removed) }
         tombstones.append(memberID)
         tombstones.keepNewest(Caps.tombstones)
-        for i in directives.indices where directives[i].targetNode == name && directives[i].isOpen {
-            directives[i].status = .cancelled
-        }
+        for i in directives.indices where directives[i].targetNode == name && directives[i].isOpen { directives[i].status = .cancelled }
     }
 
     private mutating func setSystemIdentifier(_ id: UInt64, _ timeline: TimelineID) throws(Rejection) {

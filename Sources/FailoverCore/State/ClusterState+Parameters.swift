@@ -22,7 +22,7 @@ extension ClusterState {
         guard featureLevel >= FeatureLevel.settingScopes else {
             return SpellingRule.refusal(name: name, managesArchiving: featureLevel >= FeatureLevel.archiveSettings)
         }
-        return PostgresParameterRules.isManageable(name: name) ? nil : PostgresParameterRules.refusal(of: name)
+        return PostgresParameterRules.isStorable(name: name) ? nil : PostgresParameterRules.refusal(of: name)
     }
 
     mutating func patchPostgresParameters(

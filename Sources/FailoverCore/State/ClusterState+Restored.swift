@@ -41,6 +41,8 @@ extension ClusterState {
         next.keepAlone(node, member)
         next.endWhatRan(at: now)
         next.clearPermissions()
+        // A token may have been revoked since the backup.
+        if archive.manner == .restore { next.tokens = tokens?.map(\.disabled) }
         next.paused = PauseRecord(
             id: "\(archive.manner.rawValue)-\(newID.short)",
             reason: archive.manner == .restore

@@ -12,6 +12,7 @@ package struct ClusterState: Sendable, Codable, Hashable {
     package var nodes: [NodeName: NodeRecord] = [:]
     /// Member ids that were removed and must stay out; at most `Caps.tombstones`, oldest first.
     package var tombstones: [MemberID] = []
+    package var removed: RemovedNodes?
     package var primary: PrimaryRecord?
     /// The highest token ever assigned.
     package var lastToken = FencingToken.never

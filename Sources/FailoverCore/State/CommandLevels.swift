@@ -6,7 +6,7 @@ extension ClusterState {
         max(cluster?.features ?? FeatureLevel.first, cluster?.programs ?? FeatureLevel.first, cluster?.finalizedLevel ?? FeatureLevel.first)
     }
 
-    /// RA22: members must prove the cluster secret. Independent of the feature level: a cluster may have no common secret.
+    /// RA22: members of version 1.2.0 take no plain connections either, so the log may carry secrets.
     package var requiresProof: Bool { cluster?.features ?? FeatureLevel.first >= FeatureLevel.proof }
 }
 

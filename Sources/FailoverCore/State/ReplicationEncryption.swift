@@ -27,3 +27,12 @@ extension ClusterState {
         encryption = next
     }
 }
+
+extension NodeReport {
+    /// Why the node could not serve as the primary. AG24: no replica would stream from a server without TLS.
+    package func promotionObstacle(in state: ClusterState) -> String? {
+        if let obstacle = facts?.readiness?.promotionObstacle { return obstacle }
+        guard state.encryption != nil, let own = facts?.server?.encryption, !own.isProven else { return nil }
+        return (own.isOn ? own.problem : "ssl is off").map { "the replicas need TLS, which fails there: \($0)" }
+    }
+}

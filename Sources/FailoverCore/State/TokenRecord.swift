@@ -19,6 +19,13 @@ package struct TokenRecord: Sendable, Codable, Hashable {
         self.createdBy = createdBy
         self.rotatedAt = rotatedAt
     }
+
+    /// No value has this digest, until `token rotate`.
+    var disabled: TokenRecord {
+        var record: TokenRecord = self
+        record.digest = TokenView.disabledFingerprint
+        return record
+    }
 }
 
 extension ClusterState {

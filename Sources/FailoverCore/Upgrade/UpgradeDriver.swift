@@ -14,6 +14,7 @@ struct UpgradeDriver: Sendable {
 
     private enum Verdict {
         case wait
+        case stopPrimary(detail: String)
         case advance(PostgresUpgrade.Phase, detail: String, checkpoint: LSN? = nil)
         case promote(UpgradeBase)
         case fail(String)
@@ -25,18 +26,21 @@ struct UpgradeDriver: Sendable {
     private var primaryStoppedSince: ClockStamp?
     private var silentSince: [NodeName: ClockStamp] = [:]
     private var disconnectedSince: [NodeName: ClockStamp] = [:]
-    /// The primary was seen without unlogged data, so nobody has agreed to the loss of any.
-    private var hadNoUnloggedData: Bool = false
 
-    mutating func nextCommand(context: PolicyContext, settings: PolicySettings) -> UpgradeCommand? {
+    mutating func nextCommand(context: PolicyContext, settings: PolicySettings) -> ClusterCommand? {
         guard let upgrade = context.state.postgresUpgrade, upgrade.isRunning else { return nil }
         observe(upgrade: upgrade, context: context)
+        if upgrade.phase != .hold, let stop = UpgradeStop.directive(in: context.state) {
+            return .completeDirective(id: stop.id, status: .completed, error: nil)
+        }
         switch failure(of: upgrade, context: context).map(Verdict.fail) ?? verdict(on: upgrade, context: context, settings: settings) {
         case .wait: return nil
+        case .stopPrimary(let detail): return UpgradeStop.order(for: upgrade, detail: detail, context: context)
         case .advance(let phase, let detail, let checkpoint):
-            return .advance(id: upgrade.id, from: upgrade.phase, to: phase, detail: detail, checkpoint: checkpoint)
-        case .promote(let base): return .promote(id: upgrade.id, base)
-        case .fail(let reason): return UpgradeCommand(rollingBack: upgrade, reason: reason, report: context.fresh)
+            return .upgradePostgres(.advance(id: upgrade.id, from: upgrade.phase, to: phase, detail: detail, checkpoint: checkpoint))
+        case .promote(let base): return .upgradePostgres(.promote(id: upgrade.id, base))
+        case .fail(let reason):
+            return UpgradeCommand(rollingBack: upgrade, reason: reason, report: context.fresh).map(ClusterCommand.upgradePostgres)
         }
     }
 
@@ -50,7 +54,6 @@ struct UpgradeDriver: Sendable {
         for node in upgrade.participants.dropFirst() {
             disconnectedSince[node] = isConnected(node: node, context: context) ? nil : disconnectedSince[node] ?? context.now
         }
-        if let readiness = context.fresh(upgrade.primary)?.facts?.readiness, readiness.unloggedRelations == nil { hadNoUnloggedData = true }
     }
 
     /// Both ends must say so: a receiver notices a lost connection only after its timeout.
@@ -73,7 +76,7 @@ struct UpgradeDriver: Sendable {
             }
         }
         if !upgrade.suspendsFailover, !context.state.isUndisturbed(token: upgrade.token) { return "the primary is being replaced" }
-        if hadNoUnloggedData, upgrade.phase == .prepare || upgrade.phase == .hold,
+        if !upgrade.discardsUnloggedData, upgrade.phase == .prepare || upgrade.phase == .hold,
             let names = UnloggedStop.relations(state: context.state, primary: context.fresh(upgrade.primary))
         {
             return "AG28: it would empty the unlogged relations \(names); to allow that, run \(UnloggedData.declaration)"
@@ -92,9 +95,12 @@ struct UpgradeDriver: Sendable {
             }
             return hasLasted(phaseSince, for: Self.prepareLimit, context: context) ? .fail("the preparation did not end in time") : .wait
         case .hold:
+            if let stop = UpgradeStop.directive(in: state) {
+                return context.fresh(upgrade.primary)?.stopped == nil ? .wait : .advance(.stop, detail: UpgradeStop.detail(of: stop))
+            }
             let waited: Duration = context.now.since(phaseSince ?? context.now)
             let drain: SessionDrain = SessionDrain(operationID: upgrade.id, context: context, waited: waited, settings: settings)
-            return drain.stopDetail(primary: upgrade.primary).map { .advance(.stop, detail: $0) } ?? .wait
+            return drain.stopDetail(primary: upgrade.primary).map(Verdict.stopPrimary) ?? .wait
         case .stop: return afterShutdown(upgrade: upgrade, context: context)
         case .convert: return afterConversion(upgrade: upgrade, context: context)
         case .replicas: return newBase(upgrade: upgrade, context: context).map(Verdict.promote) ?? .wait

@@ -20,6 +20,7 @@ enum UpgradeDuty: Sendable, Hashable {
         let stage: UpgradeProgress.Stage? = facts.stage(in: upgrade)
         switch upgrade.phase {
         case .prepare where stage == nil && upgrade.participants.contains(node): self = .perform(.prepare)
+        case .hold where node == upgrade.primary && UpgradeStop.directive(in: state) != nil: self = .stayStopped
         case .stop where node == upgrade.primary: self = .stayStopped
         case .convert, .replicas:
             if stage == .installed {

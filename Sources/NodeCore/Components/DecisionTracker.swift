@@ -15,7 +15,8 @@ struct DecisionTracker: Sendable {
 
     mutating func beginLeading() { (refusals, aligner) = (RefusalThrottle(), SettingsAligner()) }
 
-    mutating func endLeading() { ordersInForce = [:] }
+    /// A verdict must not return with a later term: its first decision may be a lease away (RA18).
+    mutating func endLeading() { (latest, ordersInForce, wasSplitBrain) = (PolicyDecision(), [:], false) }
 
     mutating func record(_ decision: PolicyDecision) { latest = decision }
 
@@ -50,7 +51,9 @@ struct DecisionTracker: Sendable {
                 ]) { a, _ in a })
         case .abandonAssignment(let token, let reason):
             effects.log(.warning, "failover.abandoned", "promote failed: \(reason)", fields.merging(["token": "\(token)"]) { a, _ in a })
-        default: effects.log(.debug, "policy.command", "policy decided", fields)
+        default:
+            guard let reason = command.restartReason else { return effects.log(.debug, "policy.command", "policy decided", fields) }
+            effects.log(.warning, "postgres.restart_ordered", "restarting PostgreSQL: \(reason)", fields)
         }
     }
 

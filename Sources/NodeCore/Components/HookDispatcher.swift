@@ -12,7 +12,9 @@ struct HookDispatcher: Sendable {
 
     /// Calls the hooks for what has happened to the server since the previous call.
     mutating func observe(context: AgentContext, parametersVersion: UInt64?, effects: inout [NodeEffect]) {
-        let isRestarting: Bool = context.state.directives.contains { $0.type == .restart && $0.isOpen && $0.targetNode == context.me }
+        let isRestarting: Bool = context.state.directives.contains {
+            $0.type == .restart && $0.isOpen && $0.targetNode == context.me && $0.params["operation_id"] == nil
+        }
         let sight = HookWatch.Sight(
             pid: context.guardStatus?.postmasterPID, role: role(in: context), isRestarting: isRestarting, settings: parametersVersion)
         for call in watch.look(sight) { effects.append(.hook(completed(call, context: context))) }

@@ -7,6 +7,9 @@ struct LeadershipTracker: Sendable {
     /// Limit: a member that has not answered for so many Raft ticks may have failed.
     private static let silentTicks: Int = 50
 
+    /// Limit: an ordinary election ends sooner.
+    private static let leaderlessLimit: Duration = .milliseconds(1_500)
+
     enum LeaderChange {
         case unchanged
         /// The leader was lost, is the first one seen, or came back.
@@ -49,6 +52,13 @@ struct LeadershipTracker: Sendable {
     /// No leader was heard for `leases.wait` (PX2).
     func isCutOff(leases: LeaseTerms, now: ClockStamp) -> Bool {
         lastContact.map { now.since($0) > .milliseconds(leases.waitMilliseconds) } ?? true
+    }
+
+    /// PX19: tells the proxy of a lost leader long before `isCutOff` does.
+    func annotate(table: RoutingTable, now: ClockStamp) -> RoutingTable {
+        var table: RoutingTable = table
+        if !isLeading, let lastContact, now.since(lastContact) > Self.leaderlessLimit { table.lacksLeader = true }
+        return table
     }
 
     /// RA17: the caught-up voter to which a leader on the primary's node or in its site hands over.

@@ -24,7 +24,4 @@ struct LogReplay: Sendable {
     func knownMembers(raft: RaftNode, state: ClusterState) -> [NodeRecord] {
         isComplete(raft: raft) ? state.memberNodes : loggedMembers.nodes(of: raft.membership, state: state)
     }
-
-    /// PX11: a snapshot from before `hba enforce` must not let clients in unchecked.
-    func enforcesAccessRules(raft: RaftNode) -> Bool { loggedMembers.enforcesAccessRules && !isComplete(raft: raft) }
 }

@@ -44,15 +44,19 @@ struct ProposalTracker: Sendable {
     mutating func resolve(at index: LogIndex, term: Term, result: ApplyResult) -> (id: UInt64, answer: Result<ClusterReply, BastionError>)?
     {
         guard let pending = awaitingReply.removeValue(forKey: index) else { return nil }
-        var reply: PendingProposal.Reply = pending.reply
+        let reply: PendingProposal.Reply = pending.reply
         guard pending.term == term else {
             return (reply.id, .failure(BastionError(.unavailable, "the request was lost in a change of Raft leader", hint: "try again")))
         }
-        if case .rejected(let rule, let reason) = result {
-            guard reply.rejectionMeansAlreadySo else { return (reply.id, .failure(Self.rejection(rule: rule, reason: reason))) }
-            reply.success.alreadySo = true
-        }
-        return (reply.id, .success(reply.success))
+        return (reply.id, Self.answer(to: reply, result: result))
+    }
+
+    static func answer(to reply: PendingProposal.Reply, result: ApplyResult) -> Result<ClusterReply, BastionError> {
+        guard case .rejected(let rule, let reason) = result else { return .success(reply.success) }
+        guard reply.rejectionMeansAlreadySo else { return .failure(rejection(rule: rule, reason: reason)) }
+        var success: ClusterReply = reply.success
+        success.alreadySo = true
+        return .success(success)
     }
 
     private static func rejection(rule: String, reason: String) -> BastionError {

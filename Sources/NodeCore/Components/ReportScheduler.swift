@@ -8,16 +8,23 @@ struct ReportScheduler: Sendable {
     private static let interval: Duration = .milliseconds(500)
     /// Limit: changes within this time share one broadcast.
     private static let minimumBroadcastInterval: Duration = .milliseconds(10)
+    /// Limit: the same while writes wait for a new primary. Nobody needs the others' reports then, and each broadcast takes processor
+    /// time from the shutdown and the promotion.
+    private static let intervalInOutage: Duration = .milliseconds(100)
 
     private(set) var reportedAt: ClockStamp?
     private var reportedKey: ReportKey?
     private(set) var broadcastAt: ClockStamp?
     private(set) var isBroadcastRequested: Bool = false
+    private var hasNewOrders: Bool = false
     private(set) var broadcastSequence: UInt64 = 0
 
     mutating func requestReport() { reportedAt = nil }
 
-    mutating func requestBroadcast() { isBroadcastRequested = true }
+    mutating func requestBroadcast(hasNewOrders: Bool = false) {
+        isBroadcastRequested = true
+        self.hasNewOrders = self.hasNewOrders || hasNewOrders
+    }
 
     /// - Returns: Why the caller must send the report now; nil if it is not due.
     mutating func beginReportIfDue(_ report: NodeReport, now: ClockStamp) -> Trigger? {
@@ -31,12 +38,13 @@ struct ReportScheduler: Sendable {
     }
 
     /// - Returns: Whether the caller must broadcast now.
-    mutating func beginBroadcastIfDue(now: ClockStamp) -> Bool {
+    mutating func beginBroadcastIfDue(during operation: OperationRecord?, now: ClockStamp) -> Bool {
         let isDue: Bool = broadcastAt.map { now.since($0) >= Self.interval } ?? true
-        let isAllowed: Bool = broadcastAt.map { now.since($0) >= Self.minimumBroadcastInterval } ?? true
+        let pause: Duration = hasNewOrders ? .zero : operation?.stopsWrites == true ? Self.intervalInOutage : Self.minimumBroadcastInterval
+        let isAllowed: Bool = broadcastAt.map { now.since($0) >= pause } ?? true
         guard isDue || (isBroadcastRequested && isAllowed) else { return false }
         broadcastAt = now
-        isBroadcastRequested = false
+        (isBroadcastRequested, hasNewOrders) = (false, false)
         broadcastSequence += 1
         return true
     }
@@ -72,6 +80,8 @@ struct ReportKey: Hashable, Sendable {
     private var access: String?
     private var upgrade: UpgradeReport?
     private var difference: String?
+    private var isSecondWriter: Bool?
+    private var isReplayBrief: Bool
 
     init(_ r: NodeReport) {
         guardState = r.guardStatus?.state
@@ -103,5 +113,15 @@ struct ReportKey: Hashable, Sendable {
         access = r.facts?.access?.digest
         upgrade = r.upgrade
         difference = r.facts?.readiness?.difference
+        isSecondWriter = r.isSecondWriter
+        isReplayBrief = ReplayForecast.isBrief(on: r)
     }
+}
+
+extension OperationRecord {
+    /// Writes wait for the next primary.
+    var stopsWrites: Bool { (kind == .switchover || kind == .failover) && [.hold, .stop, .pledge, .promote].contains(phase) }
+
+    /// No step of this phase waits for the facts of that node.
+    func isBystander(_ node: NodeName, primary: NodeName?) -> Bool { stopsWrites && node != from && node != to && node != primary }
 }

@@ -71,14 +71,13 @@ struct ShutdownCoordinator: Sendable {
         guard var stop = stopping, !stop.isDone else { return nil }
         defer { stopping = stop }
         let (state, now, isLeader): (ClusterState, ClockStamp, Bool) = (observed.state, observed.now, observed.raft.role == .leader)
-        let knowsEndOfWAL: Bool = observed.reports[observed.identity.name]?.report.stopped != nil
         let unlogged: UnloggedStop = UnloggedStop(
             state: state, reports: observed.reports.byNode, maximumAge: observed.settings.reportMaxAge + .seconds(1), now: now)
         let limit: Duration = state.primary?.memberID == member ? Self.successorLimit : Self.serverLimit
         let isNeeded: Bool = now.since(stop.since) < limit && unlogged.needs(member: member, after: now.since(stop.since))
         if stop.endsServer {
             (stop.isNeeded, stop.keepsToken) = (isNeeded, unlogged.applies)
-            stopServer(&stop, state: state, guardStatus: guardStatus, knowsEndOfWAL: knowsEndOfWAL, now: now, effects: &effects)
+            stopServer(&stop, observed: observed, guardStatus: guardStatus, effects: &effects)
             return nil
         }
         let holds = guardStatus?.state == .primary && guardStatus?.token == state.primary?.token && state.leases.mode == .timed
@@ -110,10 +109,10 @@ struct ShutdownCoordinator: Sendable {
         return .hold(id: id, token: token, requestedAt: askedAt, durationMilliseconds: current.milliseconds)
     }
 
-    private func stopServer(
-        _ stop: inout Stopping, state: ClusterState, guardStatus: GuardStatus?, knowsEndOfWAL: Bool, now: ClockStamp,
-        effects: inout [NodeEffect]
-    ) {
+    private func stopServer(_ stop: inout Stopping, observed: ClusterObservation, guardStatus: GuardStatus?, effects: inout [NodeEffect]) {
+        let (state, now, node): (ClusterState, ClockStamp, NodeName) = (observed.state, observed.now, observed.identity.name)
+        let report: NodeReport? = observed.reports[node]?.report
+        let knowsEndOfWAL: Bool = report?.stopped != nil
         func leave(_ why: String) {
             guard !stop.isNeeded else { return }
             stop.isDone = true
@@ -123,7 +122,10 @@ struct ShutdownCoordinator: Sendable {
         guard status.postmasterPID == nil, status.allProcessesGone else {
             if status.checkpointBytes != nil { stop.since = now }
             if now.since(stop.since) >= Self.serverLimit { return leave("the shutdown of PostgreSQL made no progress for 40 s") }
-            return order(.stop(budgetMilliseconds: Self.serverBudget), &stop, now: now, effects: &effects)
+            var plan: ShutdownPlan? = ShutdownPlan(state: state, node: node, server: report?.facts?.server) { observed.reports[$0]?.report }
+            // The other machines may be going down too.
+            plan?.hurriesArchiver = false
+            return order(.stop(budgetMilliseconds: Self.serverBudget, plan: plan), &stop, now: now, effects: &effects)
         }
         let endedAt = stop.serverEndedAt ?? now
         stop.serverEndedAt = endedAt

@@ -5,14 +5,18 @@ import FailoverCore
 struct StallDetector: Sendable {
     /// Limit: a slower write makes a leader hand over (ST9).
     private static let writeTimeout: Duration = .seconds(1)
-    /// Limit: a later wake-up counts as a pause.
-    private static let pauseThreshold: Duration = .milliseconds(200)
+    /// Limit: a later wake-up counts as a pause, as does a third of the lease. Hundreds of server processes that exit can cause a shorter
+    /// delay just when writes wait for a decision, and neither a lease nor a report expires in it.
+    private static let pauseThreshold: Duration = .milliseconds(900)
+    /// Limit: the same while nobody can write. A wait then spares no primary, and the phases of an operation have longer timeouts.
+    private static let pauseThresholdInOutage: Duration = .milliseconds(2500)
     /// Limit: a check that takes longer is overdue.
     private static let checkMargin: Duration = .seconds(1)
 
     /// Oldest first.
     private var pendingWrites: [(number: UInt64, since: ClockStamp)] = []
     private var policyNotBefore: ClockStamp?
+    private var wasPauseLong: Bool = false
     private var checkedAt: ClockStamp?
 
     var hasPendingWrite: Bool { !pendingWrites.isEmpty }
@@ -23,9 +27,13 @@ struct StallDetector: Sendable {
 
     func isDiskStalled(at now: ClockStamp) -> Bool { pendingWrites.first.map { now.since($0.since) > Self.writeTimeout } ?? false }
 
-    /// After a pause the policy waits one lease. The wait is not extended: a machine that is always slow must still decide.
+    /// After a pause the policy waits as long again, but at most one lease. The wait is not extended: a machine that is always slow must
+    /// still decide.
     mutating func recordWakeUp(scheduledAt: ClockStamp, lease: Duration, now: ClockStamp) {
-        if now.since(scheduledAt) > Self.pauseThreshold, allowsPolicy(at: now) { policyNotBefore = now.advanced(by: lease) }
+        let pause: Duration = now.since(scheduledAt)
+        guard pause > min(Self.pauseThreshold, lease / 3) else { return }
+        if allowsPolicy(at: now) { (policyNotBefore, wasPauseLong) = (now.advanced(by: min(pause, lease)), false) }
+        if pause > Self.pauseThresholdInOutage { wasPauseLong = true }
     }
 
     mutating func recordCheck(now: ClockStamp) { checkedAt = now }
@@ -35,5 +43,10 @@ struct StallDetector: Sendable {
         checkedAt.map { now.since($0) > interval + Self.checkMargin } ?? false
     }
 
-    func allowsPolicy(at now: ClockStamp) -> Bool { policyNotBefore.map { now.raw >= $0.raw } ?? true }
+    /// - Parameter primary: The last report of the primary's node.
+    func allowsPolicy(at now: ClockStamp, primary: NodeReport? = nil, isPromoting: Bool = false) -> Bool {
+        let isDown: Bool = primary?.guardStatus.map { $0.postmasterPID == nil || !$0.mayBeWritable } ?? false
+        if !wasPauseLong, isDown || isPromoting { return true }
+        return policyNotBefore.map { now.raw >= $0.raw } ?? true
+    }
 }

@@ -6,17 +6,12 @@ import RaftCore
 /// the members' addresses to elect that leader.
 struct LoggedMembers: Sendable {
     private var records: [MemberID: NodeRecord] = [:]
-    /// PX11: the log's last word on enforcement is to enforce. The same pass finds it, because decoding the log is slow.
-    private(set) var enforcesAccessRules: Bool = false
 
     init(entries: [LogEntry]) {
         for entry in entries where entry.kind == .command {
             do {
-                switch try StateCodec.decode(ClusterEntry.self, entry.payload).command {
-                case .registerNode(let record): records[record.memberID] = record
-                case .enforceAccessRules(let isEnforced): enforcesAccessRules = isEnforced
-                default: continue
-                }
+                guard case .registerNode(let record) = try StateCodec.decode(ClusterEntry.self, entry.payload).command else { continue }
+                records[record.memberID] = record
             } catch {
                 continue  // RA20 stops the node when this entry is applied.
             }

@@ -16,16 +16,6 @@ struct AccessPlanner: RequestPlanner {
         return change(.setAccessRules(text, expectedVersion: expectedVersion), rules: [], summary: summary)
     }
 
-    func enforce(_ isOn: Bool, review: inout ChangeReview) -> RequestDecision {
-        let summary: String = isOn ? "the proxies enforce the access rules" : "the proxies only report whom the access rules would refuse"
-        guard isOn != state.enforcesAccessRules else { return alreadySo(summary) }
-        review.steps =
-            isOn
-            ? ["refuse proxied clients that a direct connection would refuse", "admit the proxies for clients that the rules allow"]
-            : ["stop refusing clients at the proxies: PostgreSQL applies its rules to the proxy's address again"]
-        return change(.enforceAccessRules(isOn), rules: [], summary: summary)
-    }
-
     /// - Parameter offer: Generated for this request.
     func rotate(_ step: RotationStep, offer: SecretsOffer?, review: inout ChangeReview) -> RequestDecision {
         switch step {

@@ -6,6 +6,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
     /// Limit: as for a switchover.
     private static let maxLagBytes: UInt64 = 10 << 20
     private static let maxTransactionSeconds: Double = 15
+    private static let unloggedCheck: String = "upgrade.unlogged_tables"
 
     let observed: ClusterObservation
     let metadata: RequestMetadata
@@ -62,6 +63,12 @@ struct PostgresUpgradePlanner: RequestPlanner {
         review.ask(
             "not_most_recent",
             ahead.map { .refusal("not_most_recent", "\"\($0)\" has WAL beyond the upgraded data", nil, overridable: true) })
+        if let files = facts.readiness?.unloggedRelations, !UnloggedData.isDisposable(parameters: state.postgresParameters?.values) {
+            let refusal: BastionError = .refusal(
+                UnloggedData.checkID, "the promotion would empty the unlogged relations \(UnloggedData.list(names: files))",
+                "stop the daemon and the guard there, start PostgreSQL yourself, and make them logged", overridable: true)
+            review.ask(UnloggedData.checkID, refusal)
+        }
         if let refusal = review.refusal { return .refuse(refusal) }
         var upgrade: PostgresUpgrade = PostgresUpgrade(
             id: nextOperationID, from: manual.from, to: manual.data.major, mode: nil, primary: node, token: state.lastToken,
@@ -91,11 +98,15 @@ struct PostgresUpgradePlanner: RequestPlanner {
         var upgrade: PostgresUpgrade = PostgresUpgrade(
             id: nextOperationID, from: from, to: to, mode: mode, primary: primary.node, token: primary.token,
             oldSystemIdentifier: server.systemIdentifier)
-        upgrade.retained = retainsNone ? nil : replicas.last { mayBeRetained(node: $0) && $0.name == retained ?? $0.name }?.name
+        let keepers: [NodeName] = replicas.filter { mayBeRetained(node: $0) && $0.name == retained ?? $0.name }.map(\.name)
+        // A rollback promotes this replica, and clones the others from it.
+        let sound: NodeName? = keepers.last { observed.fresh($0)?.facts?.readiness?.promotionObstacle == nil }
+        upgrade.retained = retainsNone ? nil : sound ?? keepers.last
         upgrade.replicas = replicas.map(\.name).filter { $0 != upgrade.retained }
         upgrade.maxPauseMilliseconds = maxPauseMilliseconds
         let behind: [String] = Self.slotsBehind(server: server)
         if !behind.isEmpty { upgrade.expendableSlots = behind }
+        if metadata.overrides.contains(Self.unloggedCheck) { upgrade.discardUnloggedData() }
         review.ask("upgrade.version", to > from, or: "the cluster runs PostgreSQL \(from), which is newer than \(to)")
         reviewCluster(upgrade: upgrade, server: server, review: &review)
         review.ask(
@@ -141,7 +152,7 @@ struct PostgresUpgradePlanner: RequestPlanner {
         review.ask("no_base_backup", !server.isBaseBackupRunning, or: "a base backup is running", "wait until it has ended")
         // The node has answered this before its rehearsal, which can take minutes.
         if !metadata.rehearses, let names = UnloggedStop.relations(state: state, primary: observed.fresh(upgrade.primary)) {
-            let id: String = "upgrade.unlogged_tables"
+            let id: String = Self.unloggedCheck
             review.ask(
                 id, .refusal(id, "unlogged relations would be emptied: \(names)", "run \(UnloggedData.declaration)", overridable: true))
         }
@@ -173,7 +184,9 @@ struct PostgresUpgradePlanner: RequestPlanner {
     }
 
     /// Source: PostgreSQL manual, "Upgrade": from version 17 on, `pg_upgrade` keeps the logical slots, if none has changes pending.
-    private static func keepsLogicalSlots(server: ServerFacts) -> Bool { server.versionNumber >= 170_000 }
+    private static func keepsLogicalSlots(server: ServerFacts) -> Bool {
+        PostgresVersion(number: server.versionNumber).upgradeKeepsReplicationState
+    }
 
     /// A shutdown waits for the consumers that are connected.
     private static func slotsBehind(server: ServerFacts) -> [String] {

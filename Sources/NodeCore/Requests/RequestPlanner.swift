@@ -90,7 +90,6 @@ extension ClusterRequest {
         case .cancelPlan: "plan.cancel"
         case .finalizeUpgrade: "upgrade.finalize"
         case .setAccessRules(let text, _): text == nil ? "hba.unset" : "hba.set"
-        case .enforceAccessRules: "hba.enforce"
         case .rotateSecrets: "secrets.rotate"
         case .upgradePostgres(.start): "postgres.upgrade"
         case .upgradePostgres(.rollBack): "postgres.upgrade-rollback"

@@ -61,7 +61,7 @@ extension ClusterRequest {
         case .takeHold, .demoteToStandby: Set([primary].compactMap { $0 })
         case .plan(let action, _, _): Set([action.node].compactMap { $0 })
         case .promoteStandby, .transferLeadership, .pause, .resume, .patchPostgresParameters, .cancelOperation, .cancelDirective,
-            .cancelPlan, .createToken, .finalizeUpgrade, .setAccessRules, .enforceAccessRules, .rotateSecrets,
+            .cancelPlan, .createToken, .finalizeUpgrade, .setAccessRules, .rotateSecrets,
             .rotateToken, .upgradePostgres:
             []
         }

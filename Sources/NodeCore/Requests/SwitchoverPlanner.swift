@@ -22,7 +22,7 @@ struct SwitchoverPlanner: RequestPlanner {
 
     private func switchoverSteps(from primary: NodeName, to target: NodeName) -> [String] {
         let slots = observed.factCollector.slotFates(on: target)
-        let missing = slots.filter { $0.state != .ready && $0.state != .impossible }.map(\.slot)
+        let missing = slots.filter { !$0.isReadyForSwitchover && $0.state != .impossible }.map(\.slot)
         return missing.map { "bring logical slot \($0) to \(target), which may restart its server" } + [
             "checkpoint on \(primary)", "hold new transactions", "stop \(primary)", "confirm that \(target) has the last record",
             "promote \(target)", "release the held transactions", "re-attach \(primary) as a replica",

@@ -9,8 +9,7 @@ struct OperationViewBuilder {
     let explanation: String
 
     /// Q10: what became of a request whose sender did not hear the answer.
-    func outcome(of id: RequestID) -> RequestOutcome? {
-        let known = state.idempotency.last { $0.requestID == id }?.result
+    func outcome(of id: RequestID, known: ApplyResult?) -> RequestOutcome? {
         let operation = operation(begunBy: id)
         switch known {
         case .rejected(let rule, let reason): return RequestOutcome(isApplied: false, message: "\(reason) (\(rule))", operation: operation)

@@ -33,11 +33,10 @@ package enum ExampleDiagnosis {
         facts.vip.interfaceExists = true
         facts.postgres = postgres
         facts.raft = raft
-        facts.access = AccessDiagnosis(isEnforced: true)
+        facts.access = AccessDiagnosis()
         facts.access?.proxyEffects = ProxyEffects()
         facts.peers = names.filter { $0 != name }.map { other in
             var dial = PeerDial(name: other, address: "\(other):8300")
-            dial.isProven = true
             dial.seconds = 0.001
             dial.clockOffsetSeconds = 0.01
             dial.version = "1.2.0"

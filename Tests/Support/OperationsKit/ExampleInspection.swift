@@ -12,6 +12,8 @@ package enum ExampleInspection {
         case .snapshot: .snapshot(term: view.raft.term, index: view.raft.appliedIndex)
         case .checkpoint: .checkpoint(lsn: view.primary?.lsn, seconds: 0.8)
         case .dropSlot: .done
+        case .verify: .verification(Verification(error: "the example has no data"))
+        case .cancelVerification: .done
         case .repairArchive: .steps(["00000004.history", "00000003.history"])
         case .planClone: .steps(["copy about 2048 MiB with basebackup", "make the copy the data directory"])
         case .checkSettings, .checkUpstream: .problems([:])

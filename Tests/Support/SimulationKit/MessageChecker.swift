@@ -63,9 +63,13 @@ final class MessageChecker {
         }
     }
 
-    /// SE3: a node points its server at the primary that it knows.
-    func follows(_ replica: SimMachine) {
-        guard let token = replica.daemon.look({ $0.state.primary?.token }) ?? nil, token < replica.disk.pledge else { return }
+    /// SE3: a node points its server at the primary that it knows, or at a replica. SE19 allows one that has pledged too.
+    func follows(_ replica: SimMachine, upstream: NodeName) {
+        guard let primary = replica.daemon.look({ $0.state.primary }) ?? nil, primary.token < replica.disk.pledge else { return }
+        let token: FencingToken = primary.token
+        if let source = replica.sim.machine(upstream), source.disk.pledge > token, source.postgres.server?.token != token {
+            return replica.sim.mark("WAL fetched before a promotion")
+        }
         replica.sim.violate("SE3", "\(replica.name) pledged \(replica.disk.pledge), and follows the primary of token \(token)")
     }
 

@@ -222,9 +222,10 @@ package final class SimDaemon {
             let hurries = interval.inNanoseconds < observeInterval
             observeInterval = interval.inNanoseconds
             if hurries, machine.kind == .data { observe() }
-        case .peers(let peers):
+        case .peers:
             guard sim.plan.encrypts else { return }
-            sim.after(0, on: process) { [self] in feed(.peersProven(Set(peers.map(\.memberID)))) }
+            let offer = AuthorityOffer(certificate: "certificate", key: Secret("key"), replaces: nil)
+            sim.after(0, on: process) { [self] in feed(.authorityOffered(offer)) }
         case .encodeState(let state, let index):
             sim.after(sim.random.time(1...50), on: process) { [self] in
                 do { feed(.stateEncoded(index: index, try StateCodec.encode(state))) } catch { feed(.stateEncoded(index: index, nil)) }
@@ -274,7 +275,9 @@ package final class SimDaemon {
 
     private func act(_ id: UInt64, _ action: PostgresAction) {
         if action == .awaitPromotion { return awaitPromotion(id, until: sim.now + seconds(1)) }
-        if case .applySettings(let settings) = action, settings.upstream != nil { sim.checks.messages.follows(machine) }
+        if case .applySettings(let settings) = action, let upstream = settings.upstream {
+            sim.checks.messages.follows(machine, upstream: upstream.node)
+        }
         let start = max(sim.now, workerBusyUntil)
         let duration = machine.postgres.duration(of: action)
         workerBusyUntil = start + duration

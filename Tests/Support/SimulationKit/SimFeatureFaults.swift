@@ -44,6 +44,7 @@ final class SimFeatureFaults {
         case .lagThenLose: lagThenLosePrimary()
         case .isolateThenFailover: isolateThenFailOver()
         case .outrunReplicas: outrunReplicas()
+        case .outrunReplay: outrunReplay()
         case .loseSite, .cutSites, .slowSites: sim.inject(siteFault: fault, at: machine)
         default: break
         }
@@ -77,6 +78,23 @@ final class SimFeatureFaults {
             if random.chance(0.5) { delay += random.time(3500...5000) }
         }
         sim.after(delay + random.time(0...300)) { [self] in if isActive { lose(primary, lagging: lagging) } }
+    }
+
+    /// A batch job leaves the slow replica some seconds to replay. Often the primary is then lost while another one lacks the last WAL.
+    private func outrunReplay() {
+        guard let slow = sim.plan.slowReplay, let primary = sim.primary, sim.machines[slow.machine].postgres.replay.backlog == 0 else {
+            return
+        }
+        let bytes: UInt64 = min(bulkBytesLeft, slow.bytesPerSecond * UInt64(random.int(4...12)))
+        bulkBytesLeft -= bytes
+        if bytes > 0 { primary.postgres.writeWAL(bytes: bytes) }
+        guard random.chance(0.8) else { return }
+        sim.after(random.time(100...1000)) { [self] in
+            let others: [SimMachine] = sim.machines.filter { $0 !== primary && $0.index != slow.machine && $0.postgres.isStreaming }
+            guard isActive, let lagging = random.pick(others) else { return }
+            for other in others { other.postgres.streamStalledUntil = sim.now + random.time(1000...5000) }
+            sim.after(random.time(200...600)) { [self] in if isActive { lose(primary, lagging: lagging) } }
+        }
     }
 
     /// An operator replaces a primary that cannot hear of it, and that may keep running under a restart hold.

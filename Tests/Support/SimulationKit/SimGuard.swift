@@ -18,6 +18,9 @@ package final class SimGuard {
     private var pending: [GuardInput] = []
     private var isFeeding = false
     private var wireFreeAt: Int64 = 0
+    /// Of the present stop, if the plan delays shutdowns.
+    private var watch: ShutdownWatch?
+    private var stops: Int = 0
 
     init(_ machine: SimMachine) { self.machine = machine }
 
@@ -26,6 +29,7 @@ package final class SimGuard {
         sim.tell("\(machine.name) guard starts")
         daemonLife = nil
         pending = []
+        watch = nil
         isFeeding = false
         core = GuardCore(incarnation: GuardIncarnation(rawValue: sim.random.wide()), saved: saved)
         feed(.tick)
@@ -72,6 +76,10 @@ package final class SimGuard {
             feed(
                 .order(
                     order, standbySignal: machine.postgres.files.hasStandbySignal, mismatch: fits ? nil : "another process"))
+        case .stop(_, let plan?):
+            feed(.order(order))
+            guard core?.status.state == .stopping else { return }
+            watch?.adopt(plan: plan, children: machine.postgres.server?.shutdown?.survey?.connections ?? [])
         default: feed(.order(order))
         }
     }
@@ -100,8 +108,38 @@ package final class SimGuard {
             }
             // A running server that was taken over serves under the token of its first lease (D68).
             if core?.status.state == .primary, let token = core?.status.token { machine.postgres.server?.token = token }
+            if sim.plan.delaysShutdown, core?.status.state == .stopping, before != .stopping {
+                (watch, stops) = (ShutdownWatch(wasWritable: core?.status.mayBeWritable == true, now: machine.stamp), stops + 1)
+                watchShutdown(stop: stops)
+            }
             for effect in effects { perform(effect) }
         }
+    }
+
+    /// What `ShutdownMonitor` does, except that no stop outlasts its lease (LE16).
+    private func watchShutdown(stop: Int) {
+        sim.after(milliseconds(20), on: process) { [self] in
+            guard stop == stops, core?.status.state == .stopping else { return }
+            watchShutdown(stop: stop)
+            guard let survey: ShutdownSurvey = machine.postgres.server?.shutdown?.survey else { return }
+            let now: ClockStamp = machine.stamp
+            let step: ShutdownWatch.Step? = watch?.observe(survey: survey, fenceAt: nil, now: now)
+            for input in carryOut(step: step) { feed(input) }
+        }
+    }
+
+    private func carryOut(step: ShutdownWatch.Step?) -> [GuardInput] {
+        let isConsumerKnown: Bool = watch?.plan?.senders.contains { $0.pid == SimShutdown.consumerPID } == true
+        machine.postgres.server?.shutdown?.terminate(pids: step?.terminate ?? [], isConsumerKnown: isConsumerKnown)
+        return step?.inputs ?? []
+    }
+
+    private func send(signal: PostmasterSignal) {
+        guard signal == .terminateBackends, let survey: ShutdownSurvey = machine.postgres.server?.shutdown?.survey else {
+            return machine.postgres.signal(signal, token: core?.status.token)
+        }
+        let step: ShutdownWatch.Step? = watch?.lastResort(survey: survey)
+        pending += carryOut(step: step)
     }
 
     private func perform(_ effect: GuardEffect) {
@@ -116,7 +154,7 @@ package final class SimGuard {
             let isThere = machine.postgres.stranger?.pid == pid
             pending.append(isThere ? .postmasterStarted(pid: pid) : .postmasterExited(waitStatus: -1))
         case .identifyStranger: pending.append(.strangerIdentified(machine.postgres.stranger))
-        case .signalPostmaster(let signal): machine.postgres.signal(signal, token: core?.status.token)
+        case .signalPostmaster(let signal): send(signal: signal)
         case .sweep(let kill): pending.append(.sweepResult(processesLeft: machine.postgres.sweep(kill: kill)))
         case .suspendProcesses: pending.append(.suspensionResult(running: machine.postgres.suspendProcesses()))
         case .resumeProcesses: machine.postgres.resumeProcesses()

@@ -24,7 +24,24 @@ extension SimPlan {
         plan.hasForeignTimeline = seed % 20 == 13
         plan.drawEnding(&random)
         if drawsSites { plan.drawSites(&counts) }
+        if [4, 7, 27, 44, 87].contains(seed % 100) { plan.drawShutdown(&counts) }
+        if [19, 39, 43, 56, 66, 77, 94].contains(seed % 100) { plan.drawReplaySpeed(&counts) }
         return plan
+    }
+
+    private mutating func drawReplaySpeed(_ random: inout SimRandom) {
+        slowReplay = (random.int(0...nodes - witnesses - 1), UInt64(random.int(1...3)) << 20)
+        faults += Array(repeating: .outrunReplay, count: 2 + faults.count / 2) + [.switchover]
+        // These expect a quick promotion.
+        (losesMachine, losesSource, ending) = (false, false, nil)
+    }
+
+    private mutating func drawShutdown(_ random: inout SimRandom) {
+        if random.chance(0.6) { backendExitTime = 300...random.real(1000...6000) }
+        hasStuckConsumer = backendExitTime == nil || random.chance(0.5)
+        faults += [.switchover, .switchover, .restartServer]
+        // These expect a quick stop.
+        (losesMachine, losesSource, ending) = (false, false, nil)
     }
 
     private mutating func drawSites(_ random: inout SimRandom) {

@@ -11,7 +11,7 @@ package struct SimPlan: Sendable {
         case drain, fence, restartServer, takeHold, cancel
         case tag, reseed, revertData, compactLog, bulkLoad, pauseConsumer, schedule, breakReadiness, upgrade, finalizeUpgrade
         case slowNetwork, lagThenLose, isolateThenFailover, outrunReplicas, cutAllLinks, stallAllDisks, suspendAll
-        case loseSite, cutSites, slowSites
+        case loseSite, cutSites, slowSites, outrunReplay
 
         /// Drawn apart from the others, so that the seeds of named regressions stay what they were.
         static let orders: [Fault] = [.drain, .fence, .restartServer, .takeHold, .cancel]
@@ -80,6 +80,14 @@ package struct SimPlan: Sendable {
     /// By how many WAL records the consumer stays behind while faults go on.
     package var consumerLag = 0
     package var slotAdvanceFailureRate = 0.0
+    /// How long a primary's backends take to exit in a fast shutdown; nil: no time.
+    package var backendExitTime: ClosedRange<Double>?
+    /// Every primary has a logical consumer that never confirms anything.
+    package var hasStuckConsumer: Bool = false
+    /// The machine whose server replays only so many bytes a second.
+    package var slowReplay: (machine: Int, bytesPerSecond: UInt64)?
+    /// Only then does the guard watch a shutdown, so that the other seeds stay what they were.
+    var delaysShutdown: Bool { backendExitTime != nil || hasStuckConsumer }
     /// Between the moment the cluster is complete and the first fault.
     package var warmUpTime: Int64 = 0
     /// Before the faults, one after another: the primary must ride out each of them.

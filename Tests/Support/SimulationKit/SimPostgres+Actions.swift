@@ -76,7 +76,7 @@ extension SimPostgres {
             guard let server, server.acceptsSessions else { return failed("the server does not answer") }
             if settings.receivesWAL { logicalSlots.recordTimeline() }
             takeSettings(settings)
-        case .carrySlots(let endpoint, let feedbackSlot):
+        case .carrySlots(let endpoint, let feedbackSlot, _):
             guard let server, server.acceptsSessions, let source = source(endpoint), source.server?.phase == .primary else {
                 return failed("a server does not answer")
             }
@@ -169,7 +169,7 @@ extension SimPostgres {
         // The receiver flushes what it wrote when it ends.
         files.flushed = files.records.count
         server.received = server.received == nil ? nil : files.flushedEnd
-        if !sim.plan.replaysSlowly { server.replayed = max(server.replayed, files.flushedEnd) }
+        if !sim.plan.replaysSlowly, !replay.isLimited { server.replayed = max(server.replayed, files.flushedEnd) }
         return .stoppedReceiving(
             ReceivedPosition(
                 timeline: TimelineID(files.timeline), lsn: LSN(files.end), replayed: LSN(server.replayed), history: files.history))
@@ -264,7 +264,7 @@ extension SimPostgres {
             result.slots += files.memberSlots.sorted().map { SlotFacts(name: $0, isPhysical: true, isActive: false) }
         }
         if sim.plan.encrypts {
-            var encryption = EncryptionFacts(isOn: machine.index > 0 || sim.now / seconds(15) % 2 == 0)
+            var encryption = EncryptionFacts(isOn: machine.index > 0 || sim.now >= seconds(15))
             encryption.isProven = encryption.isOn
             result.encryption = encryption
         }
@@ -273,11 +273,13 @@ extension SimPostgres {
             row.flushLSN = LSN(stream.confirmed)
             row.replayLSN = row.flushLSN
             row.isEncrypted = sim.plan.encrypts ? true : nil
+            row.sender = WALSenderFacts(pid: stream.pid)
             return row
         }
         guard inRecovery else {
             result.flushLSN = LSN(files.flushedEnd)
             if let row = sim.consumer?.statistics(on: server) { result.replicas.append(row) }
+            result.replicas += SimShutdown.consumerRows(plan: sim.plan)
             return result
         }
         result.receivedLSN = server.received.map { LSN($0) }

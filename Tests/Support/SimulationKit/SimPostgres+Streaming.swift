@@ -104,7 +104,7 @@ extension SimPostgres {
         server.received = files.flushedEnd
         pump(server)  // Whoever streams from here.
         let end = files.flushedEnd
-        sim.after(sim.random.time(sim.plan.replayLag), on: server.process) { server.replayed = max(server.replayed, end) }
+        replay.follow(upTo: end, on: server)
         answer(end, stream)
     }
 
@@ -157,6 +157,7 @@ extension SimPostgres {
             let sender = source.server, sender.acceptsSessions, sim.network.isConnected(machine.index, source.machine.index)
         else { return false }
         files.flushed = files.records.count
+        guard replay.isComplete(on: server) else { return false }
         guard source.files.systemIdentifier == files.systemIdentifier,
             source.files.canBeFollowed(fromTimeline: files.timeline, end: files.end)
         else { return false }

@@ -47,6 +47,8 @@ package final class SimPostgres {
             hasStandbySignal: files.hasStandbySignal, systemIdentifier: files.systemIdentifier)
     }
 
+    var replay: SimReplay { SimReplay(postgres: self) }
+
     // MARK: What the guard does
 
     /// - Returns: false when the program could not be started.
@@ -219,6 +221,12 @@ package final class SimPostgres {
         sim.checks.writers.ended(machine.index)
         guard !wasStarting else { return ended(server, waitStatus: 1 << 8) }
         if let stream = server.upstream { close(stream) }
+        guard wasPrimary, sim.plan.delaysShutdown else { return writeShutdownCheckpoint(server, wasPrimary: wasPrimary) }
+        server.shutdown = SimShutdown(postgres: self, server: server)
+        server.shutdown?.begin()
+    }
+
+    func writeShutdownCheckpoint(_ server: SimServer, wasPrimary: Bool) {
         sim.after(sim.random.time(10...120), on: server.process) { [self] in
             guard self.server === server else { return }
             if wasPrimary {
@@ -300,6 +308,7 @@ package final class SimPostgres {
 
     private func promote(_ server: SimServer) {
         guard self.server === server, server.postmasterIsAlive, server.phase == .recovery, !server.isPromoting else { return }
+        guard replay.isComplete(on: server) else { return sim.after(milliseconds(20), on: server.process) { [self] in promote(server) } }
         server.isPromoting = true
         sim.after(sim.random.time(sim.plan.promotionTime), on: server.process) { [self] in
             guard self.server === server, server.phase == .recovery, server.postmasterIsAlive else { return }

@@ -76,6 +76,7 @@ final class SimReplacement {
 
     private func end(_ step: Replacement.Step) -> Replacement.Outcome {
         if sim.random.chance(sim.plan.actionFailureRate) { return fail(.failed, "a random failure") }
+        if step == .stage, postgres.server != nil { return fail(.preconditionFailed, "the server runs") }
         if isRewind, step == .stage, rewindPlan?.recoveryStep == step { recover() }
         let copies = reseedPlan?.steps(during: step).contains { if case .copy = $0 { true } else { false } } ?? true
         guard copies else { return .done }

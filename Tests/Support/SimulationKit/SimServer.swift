@@ -23,6 +23,7 @@ final class SimServer {
     /// Received in this life (`pg_last_wal_receive_lsn`).
     var received: UInt64?
     var replayed: UInt64 = 0
+    var isReplaying: Bool = false
     /// While it replays the WAL of a crash.
     var recoversSince: Int64?
     var wantsPromotion = false
@@ -41,6 +42,9 @@ final class SimServer {
     var failedSuspensions = 0
     /// Under which it was promoted or started in place.
     var token: FencingToken?
+    /// nil unless it is a primary whose shutdown the plan delays.
+    var shutdown: SimShutdown?
+    var lastSenderPID: Int32 = 10
 
     init(pid: Int32) {
         self.pid = pid
@@ -81,6 +85,8 @@ final class SimStream {
     let sender: SimServer
     let receiver: SimServer
     let name: String
+    /// Of the WAL sender.
+    let pid: Int32
     var isOpen = true
     /// So many of the sender's records were sent.
     var sent: Int
@@ -102,6 +108,8 @@ final class SimStream {
         self.sender = sender
         self.receiver = receiver
         self.name = name
+        sender.lastSenderPID += 1
+        pid = sender.lastSenderPID
         self.sent = sent
         self.confirmed = confirmed
         progressAt = now

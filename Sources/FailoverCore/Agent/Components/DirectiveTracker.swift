@@ -16,6 +16,7 @@ struct DirectiveTracker: Sendable {
     private(set) var earlierRefusals: Int = 0
     /// `running` is the CHECKPOINT of a switchover. Other directives are not completed by a checkpoint.
     private var isCheckpoint: Bool = false
+    private var checkpoints: CheckpointRounds = CheckpointRounds()
     private var checkpointedRestart: String?
     private var stoppedRestart: (id: String, at: ClockStamp)?
     private var forcedRestart: String?
@@ -44,11 +45,19 @@ struct DirectiveTracker: Sendable {
 
     // MARK: CHECKPOINT
 
-    mutating func beginCheckpoint(id: String) { (running, isCheckpoint) = (id, true) }
+    func needsCheckpoint(id: String, _ c: AgentContext) -> Bool {
+        !hasResult(id: id) || checkpoints.isOutdated(target: c.state.operation?.to.flatMap(c.report), now: c.now)
+    }
 
-    mutating func checkpointEnded(error: String?) {
+    mutating func beginCheckpoint(id: String, now: ClockStamp) {
+        (running, isCheckpoint) = (id, true)
+        checkpoints.begin(id: id, now: now)
+    }
+
+    mutating func checkpointEnded(error: String?, now: ClockStamp) {
         guard isCheckpoint, let id = running else { return }
-        if let error { report(id: id, error: error) } else { finish(id: id, error: nil) }
+        let isEnough: Bool = checkpoints.end(now: now)
+        if let error { report(id: id, error: error) } else if isEnough { finish(id: id, error: nil) }
     }
 
     // MARK: REWIND and BASEBACKUP
