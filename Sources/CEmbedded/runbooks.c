@@ -9,6 +9,7 @@ static const char runbooks[] = {
 #embed "../../runbooks/backup-now.yaml" suffix(, 12,)
 #embed "../../runbooks/blue-green-cutover.yaml" suffix(, 12,)
 #embed "../../runbooks/bootstrap-first-node.yaml" suffix(, 12,)
+#embed "../../runbooks/change-collation.yaml" suffix(, 12,)
 #embed "../../runbooks/change-setting.yaml" suffix(, 12,)
 #embed "../../runbooks/container-upgrade.yaml" suffix(, 12,)
 #embed "../../runbooks/create-cluster.yaml" suffix(, 12,)

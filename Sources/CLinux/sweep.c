@@ -27,9 +27,16 @@ static int read_link(pid_t pid, const char *name, char *out, size_t size) {
 // The kernel's PF_EXITING and PF_SIGNALED.
 enum { ENDING_FLAGS = 0x4 | 0x400 };
 
-// State letter, parent and flags from /proc/<pid>/stat. The name in parentheses may contain anything, hence strrchr.
-static int read_stat(pid_t pid, char *state, pid_t *parent, unsigned *flags) {
-    char path[64], text[512];
+typedef struct {
+    char state;
+    pid_t parent;
+    unsigned flags;
+    unsigned long pending;  // signals of the main thread; a SIGKILL shows in every thread
+} process_stat;
+
+// The name in parentheses may contain anything, hence strrchr.
+static int read_stat(pid_t pid, process_stat *found) {
+    char path[64], text[1024];
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return 0;
@@ -38,11 +45,16 @@ static int read_stat(pid_t pid, char *state, pid_t *parent, unsigned *flags) {
     if (size <= 0) return 0;
     text[size] = '\0';
     const char *end = strrchr(text, ')');
-    int number;
-    if (end == NULL || sscanf(end + 1, " %c %d %*d %*d %*d %*d %u", state, &number, flags) != 3) return 0;
-    *parent = number;
+    int length = 0;
+    if (end == NULL || sscanf(end + 1, " %c %d %*d %*d %*d %*d %u%n", &found->state, &found->parent, &found->flags, &length) != 3) return 0;
+    // From field 9, the flags, to field 31.
+    const char *field = end + 1 + length;
+    for (int number = 10; number < 31 && field != NULL; number++) field = strchr(field + 1, ' ');
+    found->pending = field == NULL ? 0 : strtoul(field, NULL, 10);
     return 1;
 }
+
+static int has_kill_pending(const process_stat *found) { return (found->pending >> (SIGKILL - 1)) & 1; }
 
 static int has_executable(pid_t pid, const pgb_sweep_request *request) {
     char path[PATH_MAX];
@@ -67,34 +79,29 @@ static int has_stop_pending(pid_t pid) {
 // In this order, because a process that takes the signal between the two readings must count as stopped. One that is exiting takes no
 // signal, and may need long to give its memory back, but it never returns to its own code.
 static int is_stopped(pid_t pid) {
-    char state;
-    pid_t parent;
-    unsigned flags;
-    return has_stop_pending(pid) || !read_stat(pid, &state, &parent, &flags) || state == 'T' || (flags & ENDING_FLAGS) != 0;
+    process_stat found;
+    return has_stop_pending(pid) || !read_stat(pid, &found) || found.state == 'T' || (found.flags & ENDING_FLAGS) != 0;
 }
 
-static int belongs(pid_t pid, const pgb_sweep_request *request) {
-    if (pid == request->postmaster && request->spare_postmaster) return 0;
-    char state;
-    pid_t parent;
-    unsigned flags;
-    if (!read_stat(pid, &state, &parent, &flags) || state == 'Z' || state == 'X') return 0;
+static int belongs(pid_t pid, const pgb_sweep_request *request, process_stat *found) {
+    if (!read_stat(pid, found) || found->state == 'Z' || found->state == 'X') return 0;
     if (pid == request->postmaster) return 1;
-    if (request->postmaster > 0 && parent == request->postmaster) return 1;
+    if (request->postmaster > 0 && found->parent == request->postmaster) return 1;
     if (!has_executable(pid, request)) return 0;
-    if (request->reaper > 0 && parent == request->reaper) return 1;
+    if (request->reaper > 0 && found->parent == request->reaper) return 1;
     char directory[PATH_MAX];
     return read_link(pid, "cwd", directory, sizeof directory) && strcmp(directory, request->data_directory) == 0;
 }
 
 // The process is looked at again behind its pidfd, so that a number used anew is never hit.
 static void signal_if_ours(pid_t pid, const pgb_sweep_request *request) {
+    process_stat found;
     int pidfd = pgb_pidfd_open(pid);
     if (pidfd < 0) {
-        if (errno != ESRCH && belongs(pid, request)) kill(pid, request->signal);
+        if (errno != ESRCH && belongs(pid, request, &found)) kill(pid, request->signal);
         return;
     }
-    if (belongs(pid, request)) pgb_pidfd_signal(pidfd, request->signal);
+    if (belongs(pid, request, &found)) pgb_pidfd_signal(pidfd, request->signal);
     close(pidfd);
 }
 
@@ -109,20 +116,28 @@ static void signal_children(const pgb_sweep_request *request) {
     fclose(file);
 }
 
-int pgb_sweep(const pgb_sweep_request *request) {
+int pgb_sweep(pgb_sweep_request *request) {
+    process_stat found;
+    if (request->witness > 0 && belongs(request->witness, request, &found)) return 1;
+    request->witness = 0;
     int suspends = request->signal == SIGSTOP;
     if (request->postmaster > 0 && request->signal != 0 && !suspends) signal_children(request);
     DIR *processes = opendir("/proc");
     if (processes == NULL) return -1;
     pid_t self = getpid();
-    int count = 0;
+    int count = 0, are_dying = request->signal == SIGKILL;
+    pid_t last = 0;
     for (struct dirent *entry; (entry = readdir(processes)) != NULL;) {
         if (entry->d_name[0] < '0' || entry->d_name[0] > '9') continue;
         pid_t pid = (pid_t)atoi(entry->d_name);
-        if (pid == self || !belongs(pid, request) || (suspends && is_stopped(pid))) continue;
+        if (pid == self || !belongs(pid, request, &found) || (suspends && is_stopped(pid))) continue;
         count++;
+        last = pid;
+        if (has_kill_pending(&found)) continue;
+        if ((found.flags & ENDING_FLAGS) == 0) are_dying = 0;
         if (request->signal != 0) signal_if_ours(pid, request);
     }
     closedir(processes);
+    if (are_dying) request->witness = last;
     return count;
 }

@@ -3,7 +3,7 @@ import Host
 
 /// What a file gave: a sound configuration, and what is worth knowing about it.
 package struct LoadedConfiguration: Sendable, Hashable {
-    package let configuration: NodeConfiguration
+    package fileprivate(set) var configuration: NodeConfiguration
     package let warnings: [Diagnostic]
     /// Where the file gives each key it has; keys that are not here have their default.
     package let positions: [String: TextPosition]
@@ -23,7 +23,10 @@ package enum ConfigurationFile {
             throw ConfigurationErrors(
                 path, [Diagnostic(.error, file: path, position: .start, "could not read the file: \(error.reason)")])
         }
-        return try parse(bytes, file: path, tokenFiles: tokenFiles, readsDSN: readsDSN)
+        var loaded: LoadedConfiguration = try parse(bytes, file: path, tokenFiles: tokenFiles, readsDSN: readsDSN)
+        let key: String = NodeConfiguration.Backup.keyPath(besideConfiguration: path)
+        if Files.exists(key) { loaded.configuration.backup.keyFile = key }
+        return loaded
     }
 
     package static func parse(
@@ -45,9 +48,19 @@ package enum ConfigurationFile {
                 hint: "replace \(Redactor.mark) with the secret")
         }
         let configuration = ConfigurationReader(collector: collector, tokenFiles: tokenFiles, readsDSN: readsDSN).read(root)
-        guard collector.errors.isEmpty, let configuration else { throw ConfigurationErrors(file, collector.errors) }
+        guard collector.errors.isEmpty, let configuration else {
+            throw ConfigurationErrors(file, collector.errors.map { namingNoBreakSpace($0, in: bytes) })
+        }
         let warnings = collector.warnings.sorted { $0.position < $1.position }
         return LoadedConfiguration(configuration: configuration, warnings: warnings, positions: collector.positions)
+    }
+
+    /// In a key, a value or the indentation, one is valid YAML with another meaning.
+    private static func namingNoBreakSpace(_ error: Diagnostic, in bytes: [UInt8]) -> Diagnostic {
+        guard let cause = NoBreakSpace.hint(line: error.line, in: bytes) else { return error }
+        var named: Diagnostic = error
+        named.hint = error.hint.map { "\(cause); otherwise: \($0)" } ?? cause
+        return named
     }
 
     /// The file to read: what an option names, else `PGBASTION_CONFIG`, else the default. Daemon and client agree on it.

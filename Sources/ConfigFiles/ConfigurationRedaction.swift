@@ -1,17 +1,27 @@
 import ClusterModel
 import Host
 
-/// Applies `Redactor` to a YAML file, a configuration or a runbook, and preserves its layout.
+/// Takes secrets, `FreeText` and comments out of a configuration file or a runbook, and preserves its layout.
 package enum ConfigurationRedaction {
+    package enum Purpose: Sendable {
+        /// Of a command, only the program's name remains.
+        case bundle
+        /// A `PlainCommand` remains too.
+        case backup
+        /// Only the keys that the key table marks as secret lose their value.
+        case encryptedBackup
+    }
+
     package struct Redacted: Sendable, Hashable {
         package var bytes: [UInt8]
         /// Keys that lost their value, or a part of it, in the order of the file: `api.auth_token`.
         package var paths: [String]
         /// What was taken out, so that it can be looked for elsewhere.
         package var secrets: [Secret]
+        package var words: [String]
     }
 
-    package static func redact(path: String) throws(ConfigurationErrors) -> Redacted {
+    package static func redact(path: String, for purpose: Purpose) throws(ConfigurationErrors) -> Redacted {
         let bytes: [UInt8]
         do throws(FileProblem) {
             bytes = try Files.wholeFile(at: path, limit: YAMLDocument.maximumBytes)
@@ -19,30 +29,60 @@ package enum ConfigurationRedaction {
             throw ConfigurationErrors(
                 path, [Diagnostic(.error, file: path, position: .start, "could not read the file: \(error.reason)")])
         }
-        return try redact(bytes, file: path)
+        return try redact(bytes, file: path, for: purpose)
     }
 
     /// - Throws: The errors of the file when it is no sound YAML: what cannot be understood cannot be cleaned.
-    package static func redact(_ bytes: [UInt8], file: String) throws(ConfigurationErrors) -> Redacted {
-        let root = try YAMLDocument.parse(bytes, file: file)
-        let secrets = Set(secrets(in: root, path: "")).sorted()
-        // A password such as "postgres" must not destroy the paths and user names that contain the same word.
-        let distinctive = secrets.filter { $0.utf8.count >= ($0.allSatisfy(\.isLowercase) ? 12 : 6) }
-        let values = scalars(in: root, path: "", redactor: Redactor(secrets: distinctive.map { Secret($0) }))
-        var paths: [String] = []
-        for value in values where value.isChanged && !paths.contains(value.path) { paths.append(value.path) }
-        let all = secrets.map { Secret($0) }
-        return Redacted(bytes: splice(bytes, values, comments: Redactor(secrets: all)), paths: paths, secrets: all)
+    package static func redact(_ bytes: [UInt8], file: String, for purpose: Purpose) throws(ConfigurationErrors) -> Redacted {
+        let root: YAMLNode = try YAMLDocument.parse(bytes, file: file)
+        return redact(bytes, root, freeText(in: root, path: "", rules: FreeTextRules(purpose: purpose)), for: purpose)
     }
 
-    private static func secrets(in node: YAMLNode, path: String) -> [String] {
-        if let entries = node.entries { return entries.flatMap { secrets(in: $0.value, path: child($0.key, of: path)) } }
+    /// For an unencrypted backup.
+    package static func redact(runbook bytes: [UInt8], file: String) throws(ConfigurationErrors) -> Redacted {
+        let root: YAMLNode = try YAMLDocument.parse(bytes, file: file)
+        return redact(bytes, root, FreeTextRules(purpose: .backup).runbook(root), for: .backup)
+    }
+
+    private static func redact(_ bytes: [UInt8], _ root: YAMLNode, _ freeText: FreeTextRules.Verdict, for purpose: Purpose) -> Redacted {
+        let isEncrypted: Bool = purpose == .encryptedBackup
+        let secrets: [String] = Set(secrets(in: root, path: "", guesses: !isEncrypted)).sorted()
+        // A password such as "postgres" must not destroy the paths and user names that contain the same word.
+        let redactor: Redactor = Redactor(secrets: secrets.filter(Redactor.isDistinctive).map { Secret($0) })
+        let remains: [TextPosition: String] = Dictionary(freeText.texts.map { ($0.node.position, $0.text) }) { first, _ in first }
+        let values: [Replacement] = scalars(in: root, path: "", redactor: redactor).map { value in
+            var value: Replacement = value
+            if isEncrypted {
+                if ConfigurationKey.named[value.path]?.isSecret != true { value.text = value.node.text ?? "" }
+            } else if let text = remains[value.node.position], text != value.node.text {
+                value.text = redactor.redact(text: text)
+            }
+            return value
+        }
+        var paths: [String] = []
+        for value in values where value.isChanged && !paths.contains(value.path) { paths.append(value.path) }
+        let all: [Secret] = secrets.map { Secret($0) }
+        let output: [UInt8] = splice(bytes, values, comments: isEncrypted ? Redactor(secrets: all) : nil)
+        return Redacted(bytes: output, paths: paths, secrets: all, words: freeText.words)
+    }
+
+    /// Nothing is known of a key that the table lacks, such as a misspelled hook, so its value is free text.
+    private static func freeText(in node: YAMLNode, path: String, rules: FreeTextRules) -> FreeTextRules.Verdict {
+        if let key = ConfigurationKey.named[path] {
+            return key.traits.contains(.freeText) ? rules.verdict(on: node, of: key) : FreeTextRules.Verdict()
+        }
+        guard ConfigurationKey.names[path] != nil, let entries = node.entries else { return rules.values(in: node) }
+        return entries.reduce(FreeTextRules.Verdict()) { $0 + freeText(in: $1.value, path: child($1.key, of: path), rules: rules) }
+    }
+
+    private static func secrets(in node: YAMLNode, path: String, guesses: Bool) -> [String] {
+        if let entries = node.entries { return entries.flatMap { secrets(in: $0.value, path: child($0.key, of: path), guesses: guesses) } }
         if let elements = node.elements {
-            return Redactor.secrets(inArguments: elements.map { $0.text ?? "" })
-                + elements.filter { $0.text == nil }.flatMap { secrets(in: $0, path: path) }
+            return (guesses ? Redactor.secrets(inArguments: elements.map { $0.text ?? "" }) : [])
+                + elements.filter { $0.text == nil }.flatMap { secrets(in: $0, path: path, guesses: guesses) }
         }
         guard let text = node.text, !text.isEmpty else { return [] }
-        return declaredSecrets(text, path: path)?.secrets ?? Redactor.secrets(inArguments: [text])
+        return declaredSecrets(text, path: path)?.secrets ?? (guesses ? Redactor.secrets(inArguments: [text]) : [])
     }
 
     /// Every scalar with its redacted text, in file order.
@@ -95,7 +135,9 @@ package enum ConfigurationRedaction {
     }
 
     /// Each changed value is written anew in double quotes, between its first and its last character.
-    private static func splice(_ bytes: [UInt8], _ replacements: [Replacement], comments: Redactor) -> [UInt8] {
+    ///
+    /// - Parameter comments: nil deletes them.
+    private static func splice(_ bytes: [UInt8], _ replacements: [Replacement], comments: Redactor?) -> [UInt8] {
         let places = LineStarts(bytes)
         var output: [UInt8] = []
         var position = 0
@@ -105,19 +147,38 @@ package enum ConfigurationRedaction {
             // The end of a block is the beginning of what follows: its line ends stay.
             while end > start, [0x0A, 0x0D, 0x20].contains(bytes[end - 1]) { end -= 1 }
             output += redactingComments(bytes[position..<start], with: comments)
-            output += replacement.isChanged ? JSONValue.string(replacement.text).bytes[...] : bytes[start..<end]
+            // The first line of a block can have a comment.
+            let isBlock: Bool = start < end && "|>".utf8.contains(bytes[start])
+            let header: Int = isBlock ? bytes[start..<end].firstIndex(of: 0x0A) ?? end : start
+            let unchanged: [UInt8] = redactingComments(bytes[start..<header], with: comments) + bytes[header..<end]
+            output += replacement.isChanged ? JSONValue.string(replacement.text).bytes : unchanged
             position = end
         }
         return output + redactingComments(bytes[position...], with: comments)
     }
 
     /// - Parameter gap: The keys, punctuation and comments between two scalars.
-    private static func redactingComments(_ gap: ArraySlice<UInt8>, with redactor: Redactor) -> [UInt8] {
+    private static func redactingComments(_ gap: ArraySlice<UInt8>, with redactor: Redactor?) -> [UInt8] {
         let lines = gap.split(separator: 0x0A, omittingEmptySubsequences: false).map { line -> [UInt8] in
-            guard let hash = line.firstIndex(of: UInt8(ascii: "#")) else { return Array(line) }
+            guard let hash = commentStart(in: line) else { return Array(line) }
+            guard let redactor else { return line[..<hash].reversed().drop { $0 == 0x20 }.reversed() }
             return Array(line[...hash]) + redactor.redact(text: String(decoding: line[(hash + 1)...], as: UTF8.self)).utf8
         }
         return Array(lines.joined(separator: [0x0A]))
+    }
+
+    /// A key can contain `#` too: within quotes, or directly behind a letter.
+    private static func commentStart(in line: ArraySlice<UInt8>) -> Int? {
+        var quote: UInt8?
+        return line.indices.first { index in
+            let startsWord: Bool = index == line.startIndex || line[index - 1] > 0x7F || " \t\r,:[]{}\"'".utf8.contains(line[index - 1])
+            if let open = quote {
+                if line[index] == open { quote = nil }
+                return false
+            }
+            if startsWord, "\"'".utf8.contains(line[index]) { quote = line[index] }
+            return startsWord && line[index] == UInt8(ascii: "#")
+        }
     }
 }
 

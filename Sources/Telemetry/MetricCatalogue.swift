@@ -162,7 +162,7 @@ package enum MetricCatalogue {
         .init("wal_archive_waiting_seconds", .gauge, "Time for which the oldest of these files has waited."),
         .init("wal_archive_last_success_timestamp_seconds", .gauge, "When the local archiver last archived a file; 0 if unknown."),
         .init("data_backup_last_success_timestamp_seconds", .gauge, "End of the cluster's newest pgBackRest backup; 0 if none is known."),
-        .init("data_backup_missing", .gauge, "1 while pgBackRest has no backup of the cluster, or none is known and WAL is not archived."),
+        .init("data_backup_missing", .gauge, "1 while the table data has no restorable backup, unless another tool is declared."),
         .init("data_backup_check_failed", .gauge, "1 while this node cannot read a pgBackRest repository."),
     ]
 }

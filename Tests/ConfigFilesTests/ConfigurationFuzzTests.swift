@@ -57,6 +57,9 @@ import Testing
     func `a megabyte of anything is read in bounded time`(piece: String) {
         let text = String(repeating: piece, count: YAMLDocument.maximumBytes / piece.utf8.count)
         #expect(ContinuousClock().measure { read(Array(text.utf8)) } < .seconds(20))
+    }
+
+    @Test func `many keys are read in bounded time`() {
         let keys = (0..<60_000).map { "key\($0): x\n" }.joined()
         #expect(ContinuousClock().measure { read(Array(keys.utf8)) } < .seconds(20))
     }

@@ -103,13 +103,9 @@ import Testing
         #expect(api.socket == "/run/pgbastion/api.sock")
     }
 
-    @Test func `K10 several addresses need a token when one is not loopback`() throws {
+    @Test func `K10 the API takes several addresses`() throws {
         let api = try loadedWith("api: {bind_address: [127.0.0.1, 10.0.1.1], auth_token: abc}").api
         #expect(api.bindAddresses.map(\.description) == ["127.0.0.1", "10.0.1.1"])
-        let found = errorsWith("api: {bind_address: [\"::1\", 10.0.1.1]}")
-        #expect(found.count == 1)
-        #expect(found.first?.contains("api.bind_address 10.0.1.1 is not loopback, and there is no token") == true)
-        #expect(errorsWith("api: {bind_address: 0.0.0.0, auth_token: \"\"}").count == 1)
         #expect(errorsWith("api: {bind_address: localhost}").first?.contains("not an IP address") == true)
         #expect(errorsWith("api: {bind_address: []}").count == 1)
     }
@@ -119,10 +115,10 @@ import Testing
         #expect(try loaded(text).warnings.map(\.description).contains { $0.contains("node.address 0.0.0.0 is not reachable") })
     }
 
-    @Test func `K11 without a token on loopback there is a warning`() throws {
-        #expect(try warningsWith("").contains { $0.contains("there is no api.auth_token") })
-        #expect(try warningsWith("api: {auth_token: \"\"}").contains { $0.contains("there is no api.auth_token") })
-        #expect(try warningsWith("api: {auth_token: x}").isEmpty)
+    @Test func `K11 a file without a token is valid on any address`() throws {
+        for section in ["", "api: {auth_token: \"\"}", "api: {bind_address: 0.0.0.0}"] {
+            #expect(try warningsWith(section).isEmpty, "\(section)")
+        }
     }
 
     @Test func `K11 the token is read from its file, without the line end`() throws {

@@ -23,7 +23,9 @@ import Testing
     }
 
     @Test func `what concerns consensus, lease and failover is the cluster's; names, paths and tokens are the node's`() {
-        let wide = ["cluster.name", "failover.primary_lease", "raft.election_timeout", "synchronous.mode"]
+        let wide = [
+            "cluster.name", "failover.primary_lease", "raft.election_timeout", "synchronous.mode", "api.require_tls", "api.protect_reads",
+        ]
         let own = ["node.name", "api.port", "api.auth_token", "raft.data_dir", "postgresql.port", "backup.dir", "log.level"]
         let shared = Set(ConfigurationKey.all.filter { $0.traits.contains(.cluster) }.map(\.name))
         #expect(shared.isSuperset(of: wide) && shared.isDisjoint(with: own))

@@ -9,12 +9,12 @@ struct ConfigurationRedactionTests {
         #expect(try redacted("\u{FEFF}api: {auth_token: hunter2-hunter2}\n").text == "\u{FEFF}api: {auth_token: \"!redacted\"}\n")
     }
 
-    private func redacted(_ text: String) throws -> (text: String, paths: [String]) {
-        let result = try ConfigurationRedaction.redact(Array(text.utf8), file: "test.yaml")
+    private func redacted(_ text: String, for purpose: ConfigurationRedaction.Purpose = .backup) throws -> (text: String, paths: [String]) {
+        let result = try ConfigurationRedaction.redact(Array(text.utf8), file: "test.yaml", for: purpose)
         return (String(decoding: result.bytes, as: UTF8.self), result.paths)
     }
 
-    @Test func `only the secret values change, comments and layout stay`() throws {
+    @Test func `for encryption only the secret values change, and comments and layout stay`() throws {
         let text = """
             # node one, token s3cret-token in the vault
             api:
@@ -25,7 +25,7 @@ struct ConfigurationRedactionTests {
             backup: { ping_url: 'https://hc.example/uuid-1234' , dir: /b }
 
             """
-        let (clean, paths) = try redacted(text)
+        let (clean, paths) = try redacted(text, for: .encryptedBackup)
         #expect(
             clean == """
                 # node one, token !redacted in the vault
@@ -66,13 +66,65 @@ struct ConfigurationRedactionTests {
                 let secret = key.hasSuffix("_dsn") ? "host=a password=TOPSECRETä7" : "TOPSECRETä7"
                 let parts = key.split(separator: ".")
                 let text = "ä: \"é\"\n\(parts[0]):\n  \(parts[1]): \(style.replacing("%", with: secret))\n  other: 1 # ö\n"
-                let (clean, paths) = try redacted(text)
+                let (clean, paths) = try redacted(text, for: .encryptedBackup)
+                #expect(try !redacted(text).text.contains("TOPSECRET"))
                 #expect(!clean.contains("TOPSECRET"), "\(key) in style \(style)")
                 #expect(paths == [key])
                 #expect(clean.contains("  other: 1 # ö\n"))
                 #expect(try YAMLDocument.parse(clean, file: "x")[String(parts[0])]?["other"]?.text == "1")
             }
         }
+    }
+
+    private static let freeText: String = """
+        # HUSH1
+        node: {name: a, address: 127.0.0.1}  # it's HUSH2
+        hooks: {on_start: [/bin/tell, HUSH3], on_stop: /bin/tell, on_reload: /bin/tell -k HUSH4}
+        postgresql:
+          parameters: {archive_command: "cp %p /wal/%f", app.signing: HUSH5, app.size: 5, work_mem: 8MB}
+          local_parameters: {restore_command: "7z e -pHUSH6 %f"}
+          clone: {methods: [{name: nas, command: [7z, -pHUSH7], restore_command: "get HUSH8"}]}
+        tracing: {endpoint: "https://example.org/HUSH9"}
+
+        """
+
+    @Test func `free text is found by its key, and only encryption keeps it`() throws {
+        let (backup, paths) = try redacted(Self.freeText)
+        #expect(!backup.contains("HUSH") && !backup.contains("#"))
+        for kept in ["cp %p /wal/%f", "on_stop: /bin/tell,", "app.size: 5, work_mem: 8MB", #"[/bin/tell, "!redacted"]"#] {
+            #expect(backup.contains(kept), "\(kept) in \(backup)")
+        }
+        #expect(paths.count == 6 && !paths.contains("hooks.on_stop"))
+        let bundle = try redacted(Self.freeText, for: .bundle).text
+        #expect(!bundle.contains("HUSH") && bundle.contains(#"archive_command: "cp !redacted""#))
+        #expect(try redacted(Self.freeText, for: .encryptedBackup) == (Self.freeText, []))
+        #expect(try !redacted("hook: {on_start: [/bin/tell, HUSH]}\n").text.contains("HUSH"), "a misspelled key")
+    }
+
+    @Test func `effective values have no free text, but members can compare it`() throws {
+        let text = "node: {name: a, address: 127.0.0.1}\nhooks: {on_start: [/bin/tell, HUSH]}\n"
+        let both = try [text, text.replacing("HUSH", with: "other")].map {
+            try ConfigurationFile.parse(text: $0, tokenFiles: .skip).configuration
+        }
+        #expect(both[0].description.contains("hooks.on_start: [/bin/tell, !redacted]") && both[0].description == both[1].description)
+        #expect(both[0].freeTextDigests != both[1].freeTextDigests)
+    }
+
+    @Test func `a runbook loses its commands, parameters and comments`() throws {
+        let text = """
+            parameters: [{name: a, type: string, default: HUSH1}, {name: b, type: node, default: node1}]
+            steps:
+              - manual:
+                  exec: [curl, HUSH2, "${params.a}"]
+                  instructions: | # HUSH3
+                    See # 1
+              - {run: pgconfig.set, with: {settings: [work_mem=8MB, archive_command=push HUSH4]}}
+              - {run: machine.run, with: {command: login HUSH5, "a #b": 1}}
+
+            """
+        let clean = String(decoding: try ConfigurationRedaction.redact(runbook: Array(text.utf8), file: "t").bytes, as: UTF8.self)
+        #expect(!clean.contains("HUSH"))
+        for kept in ["node1", "${params.a}", "See # 1", "work_mem=8MB", "\"a #b\": 1"] { #expect(clean.contains(kept), "\(kept)") }
     }
 
     @Test func `what cannot be understood is not cleaned but refused`() {

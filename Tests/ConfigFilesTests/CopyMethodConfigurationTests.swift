@@ -60,9 +60,9 @@ import Testing
         let loaded = try ConfigurationFile.parse(text: text, tokenFiles: .skip)
         #expect(!loaded.configuration.description.contains("TOPSECRET7"))
         #expect(loaded.warnings.contains { $0.message.contains("looks like a secret") && !$0.message.contains("TOPSECRET7") })
-        let redacted = try ConfigurationRedaction.redact(Array(text.utf8), file: "t")
+        let redacted = try ConfigurationRedaction.redact(Array(text.utf8), file: "t", for: .backup)
         let clean = String(decoding: redacted.bytes, as: UTF8.self)
-        #expect(clean.contains("[/opt/restore, \"--s3-key=!redacted\", \"{data_dir}\"]   # from the vault"))
+        #expect(clean.contains("[/opt/restore, \"!redacted\", \"!redacted\"]\n"))
         #expect(redacted.paths == ["postgresql.clone.methods"])
     }
 }

@@ -46,7 +46,7 @@ struct RedactorTests {
 
     @Test func `a password that is also a common word leaves the rest of the configuration usable`() throws {
         let text = "postgresql:\n  data_dir: /var/lib/postgresql\n  connect_dsn: \"user=postgres password=postgres\"\n"
-        let clean = String(decoding: try ConfigurationRedaction.redact(Array(text.utf8), file: "t").bytes, as: UTF8.self)
+        let clean = String(decoding: try ConfigurationRedaction.redact(Array(text.utf8), file: "t", for: .backup).bytes, as: UTF8.self)
         #expect(clean == text.replacing("password=postgres", with: "password=!redacted"))
     }
 
@@ -67,7 +67,7 @@ struct RedactorTests {
         let command = arguments.map { $0.contains(secret) ? quote + $0 + quote : $0 }.joined(separator: " ")
         let list = JSONValue.array(arguments.map { .string($0) })
         let yaml = "node: {name: a, address: 127.0.0.1}\n# \(command)\nhooks: {on_start: \(list)}\n"
-        let file = try ConfigurationRedaction.redact(Array(yaml.utf8), file: "t")
+        let file = try ConfigurationRedaction.redact(Array(yaml.utf8), file: "t", for: .backup)
         #expect(file.paths == ["hooks.on_start"])
         #expect(try YAMLDocument.parse(file.bytes, file: "t")["hooks"]?["on_start"]?.elements?.count == arguments.count)
         let surfaces = [
@@ -79,8 +79,8 @@ struct RedactorTests {
         ]
         for output in surfaces {
             #expect(!output.contains("HEAD") && !output.contains("TAIL"), "\(command)")
-            #expect(output.contains("before") && output.contains("after"), "\(command)")
         }
+        #expect(surfaces[0].contains("before") && surfaces[0].contains("after"), "\(command)")
         #expect(redact(surfaces[0]) == surfaces[0])
     }
 

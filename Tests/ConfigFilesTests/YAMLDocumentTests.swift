@@ -71,6 +71,19 @@ import Testing
         #expect(refusals("\u{FEFF}" + text) == found, "a byte-order mark is no column")
     }
 
+    @Test(arguments: [
+        ("  name:~n1\n  address: 127.0.0.1\n", 8), ("  name:~n1\n", 8), ("~~name: n1\n", 1), ("  name~: n1\n", 7),
+        ("  name: n1~\n  address: 127.0.0.1\n", 11),
+    ])
+    func `a no-break space is named wherever it causes an error`(section: String, column: Int) {
+        let text: String = "node: # a~comment\n" + section
+        let errors = #expect(throws: ConfigurationErrors.self) {
+            try ConfigurationFile.parse(text: text.replacing("~", with: "\u{A0}"), tokenFiles: .skip)
+        }
+        let hints: [String] = (errors?.diagnostics ?? []).compactMap(\.hint).filter { $0.contains("no-break") }
+        #expect(!hints.isEmpty && hints.allSatisfy { $0.hasPrefix("line 2 has a no-break space (U+00A0) in column \(column);") })
+    }
+
     @Test func `depth and size are limited`() {
         let depth = YAMLDocument.maximumDepth
         func nested(_ n: Int) -> String { String(repeating: "[", count: n) + String(repeating: "]", count: n) }

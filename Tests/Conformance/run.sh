@@ -40,12 +40,14 @@ for _ in $(seq 240); do
         base_port=$(jq '.nodes[0].basePort' "$work/cluster/sandbox.json")
         api="http://127.0.0.1:$((base_port + 2))"
     fi
-    [ -n "$api" ] && [ "$(curl -s "$api/v1/operations/status" | jq -r '.data.cluster.healthy' 2>/dev/null)" = true ] && break
+    status=$(curl -s --unix-socket "$work/cluster/node1/run/api.sock" http://localhost/v1/operations/status)
+    [ -n "$api" ] && [ "$(jq -r '.data.cluster.healthy' <<<"$status" 2>/dev/null)" = true ] && break
     kill -0 "${pids[0]}" 2>/dev/null || { cat "$work/sandbox.log" >&2; exit 1; }
     sleep 0.5
 done
 
-python3 Tests/Conformance/access.py "$api" || exit 1
+PGBASTION_TOKEN=$(sed -n 's/^ *auth_token: "\(.*\)"$/\1/p' "$work/cluster/node1/pgbastion.yaml") \
+    python3 Tests/Conformance/access.py "$api" || exit 1
 
 forward=$((base_port + 9))
 python3 Tests/Conformance/forward.py "$forward" "$work/cluster/node1/run/api.sock" >"$work/forward.log" 2>&1 &

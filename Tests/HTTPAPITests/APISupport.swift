@@ -32,10 +32,11 @@ struct TestAPI {
 
     func send(
         _ method: String, _ target: String, body: String = "", headers: [(name: String, value: String)] = [],
-        peer: APIRequest.Peer = .unixSocket(nil)
+        peer: APIRequest.Peer = .unixSocket(nil), isEncrypted: Bool = true
     ) async -> APIResponse {
-        await router.respond(
-            to: APIRequest(method: method, target: target, headers: headers, body: Array(body.utf8), peer: peer))
+        var request = APIRequest(method: method, target: target, headers: headers, body: Array(body.utf8), peer: peer)
+        request.isEncrypted = isEncrypted
+        return await router.respond(to: request)
     }
 
     func json(_ method: String, _ target: String, body: String = "") async throws -> JSONValue {

@@ -32,12 +32,11 @@ import Testing
         }
     }
 
-    @Test func `Q05 reads are open unless they are protected, probes always`() async throws {
-        #expect(await TestAPI().send("GET", "/cluster/state", peer: remote).status == 200)
+    @Test func `Q05 protected reads need a token on loopback too, probes never`() async throws {
         let closed = TestAPI(protectReads: true)
-        #expect(await closed.send("GET", "/cluster/state", peer: remote).status == 401)
+        #expect(await closed.send("GET", "/cluster/state", peer: .address("127.0.0.1")).status == 401)
         #expect(await closed.send("GET", "/v1/operations/status", peer: remote).status == 401)
-        for path in ["/health", "/livez", "/readyz", "/primary"] {
+        for path in ["/health", "/livez", "/readyz", "/primary", "/metrics"] {
             #expect(await closed.send("GET", path, peer: remote).status == 200, "\(path)")
         }
         #expect(await closed.send("GET", "/cluster/state", headers: bearer("s3cret"), peer: remote).status == 200)
@@ -50,7 +49,7 @@ import Testing
         #expect(missing.status == 401)
         #expect(try JSONParser.parse(missing.body)["error"]?.string == "authorization required")
         let other = await api.send(
-            "POST", "/cluster/pause", headers: [(name: "authorization", value: "Basic czNjcmV0")], peer: remote)
+            "POST", "/cluster/pause", headers: [(name: "authorization", value: "Digest s3cret")], peer: remote)
         #expect(other.status == 401)
         #expect(
             try JSONParser.parse(other.body)["error"]?.string
@@ -87,7 +86,7 @@ import Testing
             #expect(await api.send("GET", "/raft/state", headers: bearer("wrong"), peer: remote).status == 403)
         }
         #expect(await api.send("GET", "/raft/state", headers: bearer("s3cret"), peer: remote).status == 429)
-        #expect(await api.send("GET", "/raft/state", peer: remote).status == 200)
+        #expect(await api.send("GET", "/health", peer: remote).status == 200)
     }
 
     @Test func `H03 the limiter remembers a bounded number of addresses`() {
@@ -98,12 +97,14 @@ import Testing
         #expect(limiter.countForTest <= 10_000)
     }
 
-    @Test func `K11 without a token changes from loopback are open and a token sent is ignored`() async throws {
+    @Test func `K11 a node without a token admits nobody over TCP`() async throws {
         for token in [nil, ""] {
             let api = TestAPI(token: token)
-            #expect(await api.send("POST", "/cluster/failover", peer: remote).status == 202)
-            #expect(await api.send("POST", "/cluster/failover", headers: bearer(""), peer: remote).status == 202)
-            #expect(await api.gateway.submissions.first?.metadata.actor == "10.0.0.9 without token")
+            for peer in [remote, .address("127.0.0.1")] {
+                #expect(await api.send("POST", "/cluster/failover", peer: peer).status == 401)
+                #expect(await api.send("POST", "/cluster/failover", headers: bearer(""), peer: peer).status == 403)
+            }
+            #expect(await api.gateway.submissions.isEmpty)
         }
     }
 

@@ -93,11 +93,13 @@ import Testing
         }
     }
 
+    private static let eventsHead = "GET /events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer s3cret\r\n"
+
     @Test func `X08 the stream flows over a real connection and ends with the server`() async throws {
         var reading: Task<String, any Error>?
         try await withPort { port in
             let clock = ContinuousClock()
-            let task = Task { try await rawExchange(port: port, "GET /events HTTP/1.1\r\nHost: x\r\n\r\n") }
+            let task = Task { try await rawExchange(port: port, Self.eventsHead + "\r\n") }
             reading = task
             let deadline = clock.now + .seconds(3)
             while clock.now < deadline { try await clock.sleep(for: .milliseconds(50)) }
@@ -115,9 +117,10 @@ import Testing
         try await withPort(limits: limits) { port in
             // More than the clients that may listen at once: each leaves after its first answer.
             for _ in 0..<(EventFeed.maximumClients + 36) {
-                var bytes = Array("GET /events HTTP/1.1\r\nHost: x\r\nConnection: close\r\nLast-Event-ID: a-1\r\n\r\n".utf8)
+                var bytes = Array((Self.eventsHead + "Connection: close\r\nLast-Event-ID: a-1\r\n\r\n").utf8)
                 for _ in 0..<Int.random(in: 0...3, using: &generator) {
-                    bytes[Int.random(in: 0..<(bytes.count - 40), using: &generator)] = UInt8.random(in: 0x20...0x7E, using: &generator)
+                    // Not in the token: failed authentications would keep the intact requests out.
+                    bytes[Int.random(in: 0..<31, using: &generator)] = UInt8.random(in: 0x20...0x7E, using: &generator)
                 }
                 let answer = try await rawDialogue(port: port, String(decoding: bytes, as: UTF8.self))
                 guard !answer.isEmpty, !answer.hasSuffix("\r\n\r\n"), !answer.contains("text/event-stream") else { continue }
@@ -127,7 +130,7 @@ import Testing
             let deadline = ContinuousClock.now + .seconds(60)
             var answer = ""
             while !answer.contains("text/event-stream"), ContinuousClock.now < deadline {
-                answer = try await rawDialogue(port: port, "GET /events HTTP/1.1\r\nHost: x\r\n\r\n")
+                answer = try await rawDialogue(port: port, Self.eventsHead + "\r\n")
             }
             #expect(answer.contains("text/event-stream"), "\(answer.prefix(300))")
         }

@@ -107,7 +107,7 @@ import Testing
     @Test func `endpoints are tried in order and all that failed are listed`() async throws {
         try await withServer { bound, _ in
             let good = "http://127.0.0.1:\(try #require(bound.api.first).port)"
-            let client = try invoker(["unix:///nowhere/api.sock", "http://127.0.0.1:1", good])
+            let client = try invoker(["unix:///nowhere/api.sock", "http://127.0.0.1:1", good], token: "s3cret")
             #expect(try await client.invoke(try call("leader")).error == nil)
         }
         let error = await #expect(throws: BastionError.self) {
@@ -229,7 +229,7 @@ import Testing
             try server.reloadCertificates()
             try files.write("cert.pem", "rubbish")
             #expect(throws: BastionError.self) { try server.reloadCertificates() }
-            let after = try await invoker([address], insecure: true).invoke(try call("leader"))
+            let after = try await invoker([address], token: "s3cret", insecure: true).invoke(try call("leader"))
             #expect(after.error == nil)
         }
     }

@@ -55,7 +55,7 @@ import Testing
         #expect(await api().send("GET", "/v1/operations/token.list").status == 200)
     }
 
-    @Test func `K11 a named token alone closes changes as well`() async throws {
+    @Test func `K11 a named token works without api.auth_token`() async throws {
         let api = api(own: nil, roles: [.operate])
         #expect(await api.send("POST", "/cluster/pause", peer: remote).status == 401)
         #expect(await api.send("POST", "/cluster/failover", headers: bearer("operate"), peer: remote).status == 202)

@@ -199,7 +199,9 @@ import Testing
     @Test func `looking leaves nothing behind`() throws {
         let before = try StoreFiles.names(in: directory.path)
         try DirectoryHold.requireFree(raft)
+        let files = try fingerprint(raft).filter { !$0.value.isEmpty }
         _ = try RaftLogStore.storedIdentity(in: raft)
+        #expect(try fingerprint(raft).filter { !$0.value.isEmpty } == files)
         #expect(try StoreFiles.names(in: directory.path) == before)
     }
 

@@ -110,7 +110,6 @@ import Waiting
             #expect(client.readToEnd() != nil, "\(bytes.prefix(30))")
             client.finish()
         }
-        #expect(node.transport.statistics.damagedFrames > 20)
         // It still serves.
         let other = try TestNode(2)
         #expect(

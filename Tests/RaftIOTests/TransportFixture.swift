@@ -13,8 +13,8 @@ final class TestNode: Sendable {
     init(
         _ number: UInt128, cluster: UInt128? = 1, incarnation: UInt128? = nil, port: Int = 0, tls: TransportTLS? = nil,
         hosts: [String] = ["127.0.0.1"], keepsMessages: Bool = true, wire: ClosedRange<UInt32> = 1...1,
-        keys: MemberKeys? = nil, plain: PlainConnections = .toJoin, isStarted: Bool = true,
-        adjust: (inout TransportSettings) -> Void = { _ in }, admission: PeerAdmission = .accept,
+        keys: MemberKeys? = TransportSecretTests.keys,
+        adjust: (inout TransportSettings) -> Void = { _ in }, admission: PeerAdmission = .accept, mayHandSecret: Bool = true,
         answer: @escaping @Sendable ([UInt8]) async -> [UInt8] = { Array($0.reversed()) }
     ) throws {
         member = MemberID(rawValue: number)
@@ -32,21 +32,22 @@ final class TestNode: Sendable {
         // A busy machine retransmits on the loopback interface too. Copies would then upset a count, or hide a lost message.
         settings.copiesOnLoss = false
         adjust(&settings)
-        let door = Mutex(plain)
-        letIn = { rule in door.withLock { $0 = rule } }
-        let (inbox, seen) = (Box(inbox: [[UInt8]]()), Box(inbox: [PeerEvent]()))
-        (self.received, self.events) = (inbox, seen)
-        transport = PeerTransport(
-            settings: settings,
-            handlers: TransportHandlers(
-                hello: { hello }, admit: { _, _ in admission }, plain: { door.withLock { $0 } },
-                onMessage: { _, payload in if keepsMessages { inbox.append(payload) } },
-                onRequest: { _, payload in await answer(payload) }, onEvent: { seen.append($0) }))
-        if isStarted { try transport.start() }
+        let (inbox, seen, handed) = (Box(inbox: [[UInt8]]()), Box(inbox: [PeerEvent]()), Box(inbox: [Secret]()))
+        (self.received, self.events, self.handed) = (inbox, seen, handed)
+        var handlers = TransportHandlers(
+            hello: { hello }, admit: { _, _ in admission }, onMessage: { _, payload in if keepsMessages { inbox.append(payload) } },
+            onRequest: { _, payload in await answer(payload) }, onEvent: { seen.append($0) })
+        handlers.onJoiningRequest = { _, _ in Array("joining".utf8) }
+        handlers.mayHandSecret = { _, _ in mayHandSecret }
+        handlers.onSecret = { _, secret in
+            handed.append(secret)
+            return cluster == nil
+        }
+        transport = PeerTransport(settings: settings, handlers: handlers)
+        try transport.start()
     }
 
-    /// From whom connections without proof are taken from now on.
-    let letIn: @Sendable (PlainConnections) -> Void
+    let handed: Box<Secret>
     let received: Box<[UInt8]>
     let events: Box<PeerEvent>
 

@@ -7,9 +7,12 @@ import Waiting
 
 /// Nobody reads or changes anything over the port between members without the cluster's secret.
 @Suite(.serialized) struct TransportSecretTests {
-    static let keys = MemberKeys(secret: Array("the cluster's secret".utf8))
-    static let next = MemberKeys(secret: Array("the next secret".utf8))
-    static let both = MemberKeys(secret: Array("the next secret".utf8), previous: Array("the cluster's secret".utf8))
+    static let secret = Secret("the cluster's secret")
+    static let token = Secret("the API token")
+    static let keys = MemberKeys(secrets: [secret])
+    static let member = MemberKeys(secrets: [secret], token: token, handed: secret)
+    static let next = MemberKeys(secrets: [Secret("the next secret")])
+    static let both = MemberKeys(secrets: [Secret("the next secret"), secret])
 
     @Test func `members with the same secret talk, also at length`() async throws {
         let (a, b) = (try node(1), try node(2))
@@ -27,49 +30,31 @@ import Waiting
 
     @Test func `a key is derived once for each secret, and belongs to that secret`() {
         let begin = ContinuousClock.now
-        let (next, now) = (Array("the next secret".utf8), Array("the cluster's secret".utf8))
-        for _ in 0..<1_000 { #expect(MemberKeys(secret: next, previous: now) == Self.both) }
+        for _ in 0..<1_000 { #expect(MemberKeys(secrets: [Secret("the next secret"), Self.secret]) == Self.both) }
         #expect(ContinuousClock.now - begin < .seconds(20), "deriving takes 100 s")
-        let others = (0..<6).map { MemberKeys(secret: Array("secret \($0)".utf8)) }
-        #expect(Set(others).count == 6 && MemberKeys(secret: Array("secret 0".utf8)) == others[0])
+        let others = (0..<6).map { MemberKeys(secrets: [Secret("secret \($0)")]) }
+        #expect(Set(others).count == 6 && MemberKeys(secrets: [Secret("secret 0")]) == others[0])
     }
 
     // MARK: Who is refused
 
-    @Test(arguments: [PlainConnections.refused, .fromMembers, .toJoin], [PeerPurpose.urgent, .bulk, .request])
-    func `plain callers are refused, whatever member they claim to be`(rule: PlainConnections, purpose: PeerPurpose) async throws {
-        let (a, b) = (try node(1, plain: rule), try node(2))
+    @Test(arguments: [PeerPurpose.urgent, .bulk, .request, .probe])
+    func `a plain caller is told nothing, whatever member it claims to be`(purpose: PeerPurpose) async throws {
+        let (a, b) = (try node(1), try node(2))
         connect(a, b)
         #expect(await Eventually.holds { proven(a, b) })
-        let client = try RawClient(port: a.port, from: "127.0.0.2")
-        let kind = purpose == .request ? PeerFrame.Kind.request : .message
-        client.send(hello(of: b.member, purpose) + PeerFrame(kind: kind, id: 1, payload: [6, 6, 6]).bytes)
+        let client = try RawClient(port: a.port)
+        client.send(hello(of: b.member, purpose) + PeerFrame(kind: .message, id: 1, payload: [6, 6, 6]).bytes)
         let answer = try #require(client.readToEnd())
         client.finish()
-        let frame = try #require(try frames(answer).first)
-        #expect(frame.kind == .reject && HandshakeCoding.decode(Rejection.self, frame.payload)?.code == .forbidden)
+        #expect(answer.count <= 7, "at most a TLS alert")
         #expect(a.received.values.isEmpty && proven(a, b))
         await stop(a, b)
     }
 
-    @Test func `who has said nothing yet is judged by its first word, also when the door closes meanwhile`() async throws {
-        let (a, b) = (try node(1, plain: .toJoin), try node(2))
-        let client = try RawClient(port: a.port)
-        // Each answer says that what came before it is done.
-        _ = try await b.transport.probe(host: "127.0.0.1", port: a.port, timeout: .seconds(5))
-        a.letIn(.refused)
-        a.transport.plainConnectionsChanged()
-        _ = try await b.transport.probe(host: "127.0.0.1", port: a.port, timeout: .seconds(5))
-        client.send(hello(of: b.member, .urgent))
-        let answer = try #require(client.readToEnd())
-        client.finish()
-        #expect(try frames(answer).first?.kind == .reject)
-        await stop(a, b)
-    }
-
     @Test(arguments: ["wrong", nil])
-    func `members with another secret or none are refused by a node that takes no plain connections`(secret: String?) async throws {
-        let (a, b) = (try node(1, plain: .refused), try node(2, keys: secret.map { MemberKeys(secret: Array($0.utf8)) }, plain: .toJoin))
+    func `members with another secret or none are refused`(secret: String?) async throws {
+        let (a, b) = (try node(1), try node(2, keys: secret.map { MemberKeys(secrets: [Secret($0)]) }))
         connect(a, b)
         #expect(await Eventually.holds { b.failures().contains { $0.code == .forbidden } && !a.failures().isEmpty })
         await #expect(throws: BastionError.self) {
@@ -83,16 +68,44 @@ import Waiting
         await stop(a, b)
     }
 
-    @Test func `a stranger learns that pgbastion is here, and what is the same everywhere`() async throws {
-        let (a, b) = (try node(1, plain: .refused), try node(2, keys: nil, plain: .toJoin))
-        let told = try await b.transport.probeAsStranger(host: "127.0.0.1", port: a.port, timeout: .seconds(5))
-        #expect(told.isForStrangers && told.nodeName.rawValue == "pgbastion" && told.clusterID == nil && told.version.isEmpty)
-        #expect(told.properties == [PeerHello.configurationProperty: "[]"])
+    @Test func `the API token admits a probe and a request to join, and is no cluster secret`() async throws {
+        let a = try node(1, keys: Self.member)
+        let b = try node(2, keys: MemberKeys(secrets: [Self.token], token: Self.token, handed: Secret("its own")))
+        #expect(try await b.transport.probe(host: "127.0.0.1", port: a.port, timeout: .seconds(5)).memberID == a.member)
+        let answer = try await b.transport.request(host: "127.0.0.1", port: a.port, payload: [1], timeout: .seconds(5))
+        #expect(answer == Array("joining".utf8))
+        b.transport.setPeers([a.address])
+        #expect(await Eventually.holds { b.failures().contains { $0.code == .forbidden } })
+        await #expect(throws: BastionError.self) { try await b.transport.request(to: a.member, payload: [1], timeout: .seconds(5)) }
+        #expect(!a.transport.isConnected(b.member) && b.handed.values.isEmpty)
+        await stop(a, b)
+    }
+
+    @Test func `a member hands the secret to the address of a member that has only the token`() async throws {
+        let a = try node(1, keys: Self.member)
+        let b = try TestNode(2, cluster: nil, keys: MemberKeys(secrets: [], token: Self.token))
+        let other = try TestNode(3, cluster: nil, keys: MemberKeys(secrets: [], token: Secret("another token")))
+        _ = try await a.transport.probe(host: "127.0.0.1", port: b.port, timeout: .seconds(5))
+        #expect(b.handed.values.isEmpty, "a probe carries no secret")
+        a.transport.setPeers([b.address, other.address])
+        #expect(await Eventually.holds { b.handed.values.first == Self.secret && a.failures().contains { $0.code == .forbidden } })
+        #expect(!a.transport.isConnected(b.member) && other.handed.values.isEmpty)
+        try b.transport.protect(with: Self.member)
+        #expect(await Eventually.holds { proven(a, b) })
+        await stop(a, b, other)
+    }
+
+    @Test func `an address that was only announced is not handed the secret`() async throws {
+        let a = try TestNode(1, keys: Self.member, mayHandSecret: false)
+        let b = try TestNode(2, cluster: nil, keys: MemberKeys(secrets: [], token: Self.token))
+        a.transport.setPeers([b.address])
+        #expect(await Eventually.holds { a.failures().contains { $0.code == .forbidden } })
+        #expect(b.handed.values.isEmpty)
         await stop(a, b)
     }
 
     @Test func `a recorded conversation opens nothing`() async throws {
-        let (a, b) = (try node(1, plain: .refused), try node(2, plain: .refused))
+        let (a, b) = (try node(1), try node(2))
         let relay = try Relay(to: a.port)
         _ = try await b.transport.request(host: "127.0.0.1", port: relay.port, payload: [1, 2, 3], timeout: .seconds(5))
         await b.transport.stop()
@@ -108,7 +121,7 @@ import Waiting
     }
 
     @Test func `a node does not take its own connection for another member's`() async throws {
-        let a = try node(1, plain: .refused)
+        let a = try node(1)
         let relay = try Relay(to: a.port)
         let error = await #expect(throws: BastionError.self) {
             try await a.transport.request(host: "127.0.0.1", port: relay.port, payload: [1], timeout: .seconds(5))
@@ -120,7 +133,7 @@ import Waiting
     // MARK: Changes while members talk
 
     @Test func `a new secret is taken from node to node, and no message is lost`() async throws {
-        let (a, b) = (try node(1, plain: .refused), try node(2, plain: .refused))
+        let (a, b) = (try node(1), try node(2))
         connect(a, b)
         #expect(await Eventually.holds { proven(a, b) })
         var sent: UInt32 = 0
@@ -133,13 +146,13 @@ import Waiting
                 #expect(a.transport.isConnected(b.member) && b.transport.isConnected(a.member))
             }
         }
-        let late = try node(3, plain: .refused)
+        let late = try node(3)
         await #expect(throws: BastionError.self) { try await late.transport.probe(host: "127.0.0.1", port: a.port, timeout: .seconds(5)) }
         await stop(a, b, late)
     }
 
     @Test func `what only the old secret proved ends soon after it is given up`() async throws {
-        let (a, b) = (try node(1, plain: .refused), try node(2, plain: .refused))
+        let (a, b) = (try node(1), try node(2))
         connect(a, b)
         #expect(await Eventually.holds { proven(a, b) })
         try a.transport.protect(with: Self.next)
@@ -147,27 +160,10 @@ import Waiting
         await stop(a, b)
     }
 
-    @Test func `nodes without a common secret go on plainly, and change over when they have one`() async throws {
-        let (a, b) = (try node(1, plain: .fromMembers), try node(2, keys: nil, plain: .fromMembers))
-        connect(a, b)
-        #expect(await Eventually.holds { a.transport.isConnected(b.member) && b.transport.isConnected(a.member) })
-        #expect(a.transport.provenMembers.isEmpty && b.transport.provenMembers.isEmpty)
-        try b.transport.protect(with: Self.keys)
-        #expect(await Eventually.holds { proven(a, b) })
-        for node in [a, b] {
-            node.letIn(.refused)
-            node.transport.plainConnectionsChanged()
-        }
-        a.transport.send(to: b.member, lane: .urgent, [1])
-        #expect(await Eventually.holds { b.received.count == 1 })
-        #expect(proven(a, b))
-        await stop(a, b)
-    }
-
     // MARK: Tools
 
-    private func node(_ number: UInt128, keys: MemberKeys? = keys, plain: PlainConnections = .refused) throws -> TestNode {
-        try TestNode(number, keys: keys, plain: plain, adjust: { $0.retirement = .milliseconds(300) })
+    private func node(_ number: UInt128, keys: MemberKeys? = keys) throws -> TestNode {
+        try TestNode(number, keys: keys, adjust: { $0.retirement = .milliseconds(300) })
     }
 
     private func connect(_ a: TestNode, _ b: TestNode) {
@@ -176,7 +172,7 @@ import Waiting
     }
 
     private func proven(_ a: TestNode, _ b: TestNode) -> Bool {
-        a.transport.provenMembers == [b.member] && b.transport.provenMembers == [a.member]
+        a.transport.isConnected(b.member) && b.transport.isConnected(a.member)
     }
 
     private func hello(of member: MemberID, _ purpose: PeerPurpose) -> [UInt8] {
@@ -186,13 +182,6 @@ import Waiting
             daemonIncarnation: DaemonIncarnation(rawValue: 200),
             featureLevel: 1, generation: 1, startID: 7, version: "test")
         return PeerFrame(kind: .hello, payload: HandshakeCoding.encode(HandshakeMessage(purpose: purpose, hello: hello))).bytes
-    }
-
-    private func frames(_ bytes: [UInt8]) throws -> [PeerFrame] {
-        let decoder = PeerFrameDecoder()
-        var (buffer, frames) = (ByteBuffer(bytes: bytes), [PeerFrame]())
-        while let frame = try decoder.next(&buffer) { frames.append(frame) }
-        return frames
     }
 
     private func stop(_ nodes: TestNode...) async {

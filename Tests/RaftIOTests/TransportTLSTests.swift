@@ -52,7 +52,7 @@ import Waiting
         await stop(a, b)
     }
 
-    @Test func `plain connections are refused by a node with TLS`() async throws {
+    @Test func `a node with a secret is refused by one with certificates`() async throws {
         let (a, b) = (try TestNode(1), try TestNode(2, tls: files.tls("b")))
         await #expect(throws: BastionError.self) {
             try await a.transport.probe(host: "127.0.0.1", port: b.port, timeout: .seconds(5))

@@ -4,7 +4,7 @@
 function actions(s, serving) {
   const bar = byId('actions');
   bar.hidden = !page.token;
-  byId('access').textContent = page.token ? 'Token given · forget it' : 'Read only · enter token';
+  byId('access').textContent = page.token ? 'Token given · forget it' : 'Enter token';
   const key = [page.token !== '', s.paused.active, serving, !!s.operation, s.nodes.map(node => node.name + node.role).join()].join();
   if (bar.dataset.key === key) return;
   bar.dataset.key = key;
@@ -63,24 +63,37 @@ function change(operation, name, meaning, targets, kind) {
   plan();
 }
 
+// The reload also removes what the token has shown.
+function forgetToken() {
+  sessionStorage.removeItem('pgbastion-token');
+  location.reload();
+}
+
+function offerTLS() {
+  const address = new URL(location.href);
+  address.protocol = 'https:';
+  address.port = location.port || '80';
+  openDialog(make('h3', { id: 'dialog-title' }, 'Use HTTPS'),
+    make('p', {}, 'This page needs an API token, and sends none over plain HTTP. Open ',
+      make('a', { href: address.href }, address.href), '.'),
+    make('div', { class: 'row' }, make('button', { type: 'submit', id: 'cancel' }, 'Close')));
+}
+
 function enterToken() {
-  if (page.token) {
-    page.token = '';
-    sessionStorage.removeItem('pgbastion-token');
-    if (page.status) render();
-    return;
-  }
+  page.hasPrompted = true;
+  if (isExposed) return offerTLS();
+  if (page.token) return forgetToken();
   const field = make('input', { id: 'token', name: 'token', type: 'password', autocomplete: 'off', required: true });
   const trouble = make('p', { class: 'error', role: 'alert' });
   const use = make('button', { type: 'button', class: 'main', id: 'use-token' }, 'Use token');
   const tryIt = async () => {
     const token = field.value.trim();
     try {
-      await ask('/v1/operations/pause?dry_run=true', {}, token);
+      const status = await ask('/v1/operations/status', undefined, token);
       page.token = token;
       sessionStorage.setItem('pgbastion-token', page.token);
       byId('dialog').close();
-      if (page.status) render(); else look();
+      take(status, '');
     } catch (error) {
       trouble.textContent = problem(error);
     }
@@ -88,7 +101,7 @@ function enterToken() {
   use.addEventListener('click', tryIt);
   field.addEventListener('keydown', event => { if (event.key === 'Enter') { event.preventDefault(); tryIt(); } });
   openDialog(make('h3', { id: 'dialog-title' }, 'Enter an API token'),
-    make('p', {}, 'It is kept in this browser tab until the tab is closed, and lets you switch over, fail over, pause and resume.'),
+    make('p', {}, 'It is kept in this browser tab until the tab is closed. Any token shows the cluster; changes need the role operate.'),
     make('label', { for: 'token' }, 'Token', field), trouble, make('div', { class: 'row' }, make('button', { type: 'submit', id: 'cancel' }, 'Cancel'), use));
   field.focus();
 }

@@ -1,8 +1,10 @@
 // The script, part one: what the page asks of its node, by the event stream or, without it, every two seconds.
 'use strict';
+// A token must not leave this machine unencrypted.
+const isExposed = location.protocol !== 'https:' && !/^(localhost|\[::1\]|127(\.\d+){3})$/.test(location.hostname);
 // What the page knows: the last status, and the token of this browser tab.
-const page = { status: null, health: '', at: 0, token: sessionStorage.getItem('pgbastion-token') || '', seenKey: '', asked: {}, last: null,
-  history: null, range: '2h', told: null };
+const page = { status: null, health: '', at: 0, token: !isExposed && sessionStorage.getItem('pgbastion-token') || '', seenKey: '',
+  asked: {}, last: null, history: null, range: '2h', told: null, hasPrompted: false };
 const byId = id => document.getElementById(id);
 
 // An element with its attributes and children; texts are never read as markup.
@@ -103,9 +105,15 @@ async function look() {
   try {
     take(await ask('/v1/operations/status'), '');
   } catch (error) {
-    if (error.status === 401 || error.status === 403) byId('seen').textContent = 'this node requires an API token for reads';
+    if (error.status === 403 && page.token) forgetToken();
+    else if (error.status === 401 || (error.status === 400 && isExposed)) locked();
     else if (Date.now() - page.at > 4000) silent();
   }
+}
+function locked() {
+  byId('verdict').textContent = 'locked';
+  byId('seen').textContent = isExposed ? 'this page needs HTTPS and an API token' : 'this page needs an API token';
+  if (!page.hasPrompted && !page.token) enterToken();
 }
 function silent() {
   byId('live').className = 'dot off';

@@ -137,11 +137,11 @@ typedef struct {
     pid_t postmaster;            // every child of it counts; 0: unknown
     pid_t reaper;                // children of it with the right executable count; 0: none
     int signal;                  // sent to each process found; 0: only count
-    int spare_postmaster;        // 1: the postmaster itself is neither signalled nor counted
+    pid_t witness;               // as long as this process is left, a pass looks no further and counts 1; 0: none
 } pgb_sweep_request;
 // One pass over all processes (LE11): how many living ones belong to the server. With SIGSTOP, those that are stopped already, or have it
-// pending, are neither signalled nor counted (LE13).
-int pgb_sweep(const pgb_sweep_request *request);
+// pending, are neither signalled nor counted (LE13). With SIGKILL, a pass that finds only dying processes makes one of them the witness.
+int pgb_sweep(pgb_sweep_request *request);
 
 #ifdef __cplusplus
 }

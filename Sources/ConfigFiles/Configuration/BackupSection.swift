@@ -1,4 +1,5 @@
 import ClusterModel
+import Host
 
 /// Where and how long the cluster state is kept.
 extension NodeConfiguration {
@@ -11,14 +12,29 @@ extension NodeConfiguration {
         package var requiresMount = false
         package var copyTo: [String] = []
         package var rcloneConfiguration: String?
-        package var recipients: [String] = []
-        package var identityFile: String?
+        var configuredRecipients: [String] = []
+        var configuredIdentityFile: String?
+        /// The backup key, if this node has one.
+        package var keyFile: String?
         package var includesRunbooks = true
         package var lockWait = Duration.zero
         package var splay = Duration.zero
         package var pingURL: Secret?
         package var textfile: String?
         package init() {}
+
+        package static let keyName: String = "backup.key"
+
+        package static func keyPath(besideConfiguration path: String) -> String { "\(Paths.enclosingDirectory(of: path))/\(keyName)" }
+
+        /// Those of `backup.encrypt_to`, and the backup key.
+        package var recipients: [String] { recipients(replacingConfigured: nil) }
+        package var identityFile: String? { configuredIdentityFile ?? keyFile }
+
+        /// - Parameter given: `--encrypt-to`. The backup key stays, or the recovery kit could not open the backup.
+        package func recipients(replacingConfigured given: [String]?) -> [String] {
+            (given.flatMap { $0.isEmpty ? nil : $0 } ?? configuredRecipients) + [keyFile].compactMap(\.self)
+        }
     }
 
     package struct Retention: Sendable, Hashable {
@@ -74,7 +90,7 @@ extension ConfigurationKey {
             "minimum number of valid backups to keep", .reload),
         Self("backup.max_age", \.backup.maxAge, .duration(times), "warn if the newest backup is older", [.reload, .cluster]),
         Self("backup.drill_max_age", \.backup.drillMaxAge, .duration(times), "the same for restore drills", .reload),
-        Self("backup.data_max_age", \.backup.dataMaxAge, .duration(times), "the same for pgBackRest's data backups", .reload),
+        Self("backup.data_max_age", \.backup.dataMaxAge, .duration(times), "the same for data backups; due at 3/4 of it", .reload),
         Self("backup.require_mount", \.backup.requiresMount, .flag, "refuse a directory on the root file system", .reload),
         Self(
             "backup.copy_to", \.backup.copyTo, .backupLocations, "further directories and off-site locations", .reload,
@@ -83,14 +99,14 @@ extension ConfigurationKey {
             "backup.rclone_config", \.backup.rcloneConfiguration, .optional(.path), "file that defines rclone remotes", .reload,
             standard: "rclone's default", example: "/etc/pgbastion/rclone.conf"),
         Self(
-            "backup.encrypt_to", \.backup.recipients,
+            "backup.encrypt_to", \.backup.configuredRecipients,
             .list(of: "an age or SSH public key, or the absolute path of a file of them") { text in
                 ["age1", "ssh-", "/"].contains(where: text.hasPrefix) ? text : nil
-            }, "backups are encrypted with age for these recipients", .reload, standard: "no encryption",
+            }, "backups are encrypted with age for these recipients, besides backup.key", .reload, standard: "none",
             example: "[/etc/pgbastion/backup-recipients]"),
         Self(
-            "backup.identity_file", \.backup.identityFile, .optional(.path), "age private key that decrypts backups", .reload,
-            example: "/etc/pgbastion/backup-identity"),
+            "backup.identity_file", \.backup.configuredIdentityFile, .optional(.path), "age private key that decrypts backups", .reload,
+            standard: "backup.key beside this file", example: "/etc/pgbastion/backup-identity"),
         Self("backup.include_runbooks", \.backup.includesRunbooks, .flag, "include site runbooks in backups", .reload),
         Self("backup.lock_wait", \.backup.lockWait, .duration(times), "how long to wait for another backup", .reload),
         Self("backup.splay", \.backup.splay, .duration(times), "random delay before the start", .reload),

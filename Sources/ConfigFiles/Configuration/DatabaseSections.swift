@@ -16,6 +16,7 @@ extension NodeConfiguration {
         /// Bytes per second; nil is unlimited.
         package var cloneMaxRate: SizeValue?
         package var managesHBA = true
+        package var upstreamSSLMode: UpstreamSSLMode?
         package var clone = Clone()
         package var bootstrap = Bootstrap()
         package var permanentSlots: [PermanentSlot] = []
@@ -26,6 +27,12 @@ extension NodeConfiguration {
         package var initialParameters: [String: String] = [:]
         /// They override the managed settings on this node.
         package var localParameters: [String: String] = [:]
+
+        package enum UpstreamSSLMode: String, Sendable, Hashable, CaseIterable {
+            case disable, prefer, require
+            case verifyCA = "verify-ca"
+            case verifyFull = "verify-full"
+        }
 
         /// Why the port is what it is (K14); logged at start.
         package enum PortOrigin: String, Sendable, Hashable {
@@ -110,6 +117,10 @@ extension ConfigurationKey {
             example: "[\"*\"]"),
         Self("postgresql.superuser", \.postgresql, \.superuser, .role, "superuser role for the daemon's sessions", .cluster),
         Self("postgresql.replication_user", \.postgresql, \.replicationUser, .role, "role for replication", .cluster),
+        Self(
+            "postgresql.upstream_sslmode", \.postgresql, \.upstreamSSLMode, .optional(.choice),
+            "libpq's sslmode for a standby cluster's upstream, without required channel binding", .cluster,
+            standard: "require, with channel binding", example: "require"),
         Self("postgresql.health_interval", \.postgresql, \.healthInterval, .duration(checkTimes), "time between SQL checks", .reload),
         Self("postgresql.health_timeout", \.postgresql, \.healthTimeout, .duration(checkTimes), "timeout of one health check", .reload),
         Self("postgresql.clone_max_rate", \.postgresql, \.cloneMaxRate, .rate, "clone rate limit, in bytes per second"),

@@ -45,8 +45,7 @@ extension ConfigurationKey {
     private static func program(
         _ name: String, _ path: any WritableKeyPath<NodeConfiguration, [String]> & Sendable, _ help: String, example: String? = nil
     ) -> ConfigurationKey {
-        Self(
-            "hooks.\(name)", path, .list(of: "a text") { $0 }, help, .reload, standard: "none", example: example)
+        Self("hooks.\(name)", path, .command, help, .reload, standard: "none", example: example)
     }
 
     static let hookKeys: [ConfigurationKey] = [
@@ -67,7 +66,7 @@ extension ConfigurationKey {
             "hooks.before_promotion_required", \.hooks.isBeforePromotionRequired, .flag,
             "true: a before_promotion that times out, is killed or cannot be started forbids the promotion as well", .reload),
         Self(
-            "hooks.post_init", \.hooks.postInit, .list(of: "a text") { $0 },
+            "hooks.post_init", \.hooks.postInit, .command,
             "program and arguments, run after initdb with a connection string added; the new cluster starts only if it succeeds",
             standard: "none"),
         Self("hooks.time_limit", \.hooks.timeLimit, .duration(limits), "a hook that runs longer is terminated", .reload),

@@ -136,7 +136,7 @@ extension ConfigurationKey {
             "true on the first node only: creates the cluster at its first start; if the node loses its state later, it rejoins instead"),
         Self(
             "raft.join", \.raft.join, .flag,
-            "true: a node without state joins through cluster.peers, which needs the cluster secret; harmless afterwards"),
+            "true: a node without state joins through cluster.peers, with the API token or the cluster secret; harmless afterwards"),
         Self("raft.snapshot_retain", \.raft.snapshotRetain, .integer(1...100), "snapshots kept"),
         Self(
             "raft.transport_timeout", \.raft.transportTimeout, .duration(.milliseconds(100) ... .seconds(600)),
@@ -150,7 +150,8 @@ extension ConfigurationKey {
             "at most a quarter of the election timeout", .cluster),
         Self(
             "raft.secret_file", \.raft.secretFile, .optional(.path),
-            "its first line is the cluster secret; the same on all nodes", .reload, standard: "the token of the API",
+            "its first line is the cluster secret; the same on all nodes. The API token then admits no node", .reload,
+            standard: "a generated one",
             example: "/etc/pgbastion/raft-secret"),
         Self(
             "raft.previous_secret_file", \.raft.previousSecretFile, .optional(.path),

@@ -63,6 +63,14 @@ extension NodeConfiguration {
         }
     }
 
+    /// Of the free text that `settings` hides, by key, so that members can compare it. Safety: never shown, since a reader could
+    /// test guessed passwords.
+    package var freeTextDigests: [String: String] {
+        ConfigurationKey.all.filter { $0.traits.contains(.freeText) }.reduce(into: [:]) { digests, key in
+            digests[key.name] = key.show(self)?.secret.map { FreeText.digest(of: $0.revealed) }
+        }
+    }
+
     /// This configuration with what a reload may take over from `new`; everything else stays.
     package func reloaded(from new: NodeConfiguration) -> NodeConfiguration {
         var result = self

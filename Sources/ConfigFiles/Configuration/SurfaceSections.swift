@@ -60,7 +60,7 @@ extension NodeConfiguration {
     package struct API: Sendable, Hashable {
         package var port: TCPPort = 8080
         package var bindAddresses: [IPHost] = [.loopback]
-        /// nil when changes are open, which is allowed on loopback only (K11). From `auth_token` or `auth_token_file`.
+        /// nil: only the Unix socket and named tokens give access (K11). From `auth_token` or `auth_token_file`.
         package var authToken: Secret?
         package var authTokenFile: String?
         package var shutdownTimeout = Duration.seconds(5)
@@ -112,7 +112,7 @@ extension ConfigurationKey {
             [.cluster, .reload]),
         Self(
             "proxy.switchover_drain_timeout", \.proxy.switchoverDrainTimeout, .duration(.zero ... .seconds(30)),
-            "how long a switchover waits for open transactions; other sessions are paused meanwhile", [.cluster, .reload]),
+            "how long a switchover waits for an open transaction", [.cluster, .reload]),
         Self(
             "proxy.move_sessions", \.proxy.movesSessions, .flag,
             "a switchover moves idle sessions to the new primary; applies to sessions that begin afterwards", [.cluster, .reload]),
@@ -139,7 +139,7 @@ extension ConfigurationKey {
             "connection slots of each server that the proxy leaves free for rewinds and clones", [.cluster, .reload]),
         Self(
             "proxy.tls_mode", \.proxy.tlsMode, .choice,
-            "where a client's TLS ends; auto: at the proxy if access rules are enforced and none for its address needs pass-through",
+            "where a client's TLS ends; auto: at the proxy unless an access rule for its address needs pass-through",
             .reload),
         Self(
             "proxy.tls_cert", \.proxy.certificateFile, .optional(.path), "certificate that clients see; with proxy.tls_key", .reload,
@@ -183,10 +183,10 @@ extension ConfigurationKey {
 
     static let apiKeys: [ConfigurationKey] = [
         Self("api.port", \.api.port, .port, "HTTP API"),
-        Self("api.bind_address", \.api.bindAddresses, .addresses, "listen address of the API; other than loopback needs an API token"),
+        Self("api.bind_address", \.api.bindAddresses, .addresses, "listen address of the API; beyond loopback, API tokens need TLS"),
         Self(
             "api.auth_token", \.api.authToken, .secret,
-            "bearer token for changes; never printed; without one changes are open, on loopback only, with a warning", .reload,
+            "administrator token of the API; never printed; without one, only the Unix socket and named tokens give access", .reload,
             follows: "api.auth_token_file"),
         Self(
             "api.auth_token_file", \.api.authTokenFile, .optional(.path),
@@ -203,12 +203,12 @@ extension ConfigurationKey {
             "CA for client certificates: only clients with a certificate it signed may connect (mTLS), token or not", .reload,
             example: "/etc/pgbastion/clients-ca.crt"),
         Self(
-            "api.require_tls", \.api.requiresTLS, .flag, "plain HTTP is refused", .reload, standard: "false; true with api.tls_cert",
-            example: "true", follows: "api.tls_cert"),
+            "api.require_tls", \.api.requiresTLS, .flag, "plain HTTP is refused, also for probes and on loopback", [.reload, .cluster],
+            standard: "false; true with api.tls_cert", example: "true", follows: "api.tls_cert"),
         Self(
             "api.socket", \.api.socket, .path, "unix socket for local clients", standard: "api.sock in node.run_dir",
             follows: "node.run_dir"),
-        Self("api.protect_reads", \.api.protectReads, .flag, "reads need the token as well; probes stay open"),
+        Self("api.protect_reads", \.api.protectReads, .flag, "every read needs an API token, also on loopback; probes stay open", .cluster),
         Self(
             "api.patroni_compatibility", \.api.patroniCompatibility, .flag,
             "probes, /health, /cluster, /patroni, /config and /history answer as Patroni's do", [.reload, .cluster]),

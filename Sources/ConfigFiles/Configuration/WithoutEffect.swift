@@ -4,7 +4,7 @@ extension ConfigurationKey {
         unused("raft.log_level", .logLevel, standard: "warn", "all lines follow log.level; another value than WARN gives a warning"),
         unused("tracing.enabled", .flag, standard: "false", "this version exports no traces; true gives a warning"),
         unused("tracing.exporter", .text),
-        unused("tracing.endpoint", .text),
+        unused("tracing.endpoint", .freeText),
         unused("tracing.service_name", .text),
         unused("tracing.sample_rate", .share),
         unused("tracing.insecure", .flag, standard: "false"),
@@ -19,7 +19,7 @@ extension ConfigurationKey {
     private static func unused<Value>(
         _ name: String, _ kind: ValueKind<Value>, standard: String? = nil, _ help: String = "as tracing.enabled says"
     ) -> ConfigurationKey {
-        let text = ValueKind<String?>(expected: kind.expected, form: kind.form) {
+        let text = ValueKind<String?>(expected: kind.expected, form: kind.form, isFreeText: kind.isFreeText) {
             kind.read($0).map { kind.show($0)?.text }
         } show: {
             ($0 ?? standard).map { ShownValue(text: $0) }

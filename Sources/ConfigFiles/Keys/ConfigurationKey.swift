@@ -64,7 +64,7 @@ package struct ConfigurationKey: Sendable {
         _ name: String, _ kind: ValueKind<Value>, _ traits: KeyTraits, _ help: String,
         get: @escaping @Sendable (NodeConfiguration) -> Value?, set: @escaping @Sendable (inout NodeConfiguration, Value) -> Void
     ) {
-        (self.name, self.traits, self.help) = (name, traits, help)
+        (self.name, self.traits, self.help) = (name, kind.isFreeText ? traits.union(.freeText) : traits, help)
         (expected, form, isList, isSecret) = (kind.expected, kind.form, kind.isList, kind.isSecret)
         read = { if let value = kind.read($0) { set(&$1, value) } }
         show = { get($0).flatMap(kind.show) }
@@ -84,6 +84,8 @@ package struct KeyTraits: OptionSet, Sendable {
     package static let cluster = KeyTraits(rawValue: 4)
     /// This version accepts it and does not act on it.
     package static let withoutEffect = KeyTraits(rawValue: 8)
+    /// It is or contains `FreeText`. This follows from the kind of its value.
+    package static let freeText = KeyTraits(rawValue: 16)
 }
 
 extension ConfigurationKey {
@@ -102,6 +104,8 @@ extension ConfigurationKey {
 
     /// The outermost one; of a key outside of all sections the key itself.
     private var section: Substring { name.prefix { $0 != "." } }
+
+    package static let freeTextNames: Set<String> = Set(all.filter { $0.traits.contains(.freeText) }.map(\.name))
 
     /// By name.
     static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })

@@ -2,23 +2,10 @@ import ClusterModel
 
 /// `{dc: east, rack: 7}`.
 extension ValueKind where Value == [String: String]? {
-    /// Limit: every report of a node carries its tags.
-    private static var maximumCount: Int { 32 }
-    private static var maximumValueBytes: Int { 255 }
-
     /// An empty mapping is as good as none.
     static var customTags: ValueKind {
-        ValueKind(expected: "a mapping of at most \(maximumCount) names to texts", form: .customTags) { reader in
-            guard reader.node.content != .invalid else { return nil }
-            guard !reader.node.isNull else { return .some(nil) }
-            guard let entries = reader.node.entries, entries.count <= maximumCount else {
-                reader.collector.error(
-                    about: reader.name, "\"\(reader.name)\" must be a mapping of at most \(maximumCount) tags", hint: "example: {dc: east}")
-                return nil
-            }
-            var tags: [String: String] = [:]
-            for entry in entries { tags[entry.key] = value(of: entry, reader: reader) }
-            return .some(tags.isEmpty ? nil : tags)
+        ValueKind(expected: "a mapping of at most \(CustomTagsReader.maximumCount) names to texts", form: .customTags) { reader in
+            CustomTagsReader.tags(reader: reader)
         } show: { tags in
             guard let tags else { return nil }
             let pairs: [String] = tags.sorted { $0.key < $1.key }.map { name, value in
@@ -26,6 +13,25 @@ extension ValueKind where Value == [String: String]? {
             }
             return ShownValue(text: "{\(pairs.joined(separator: ", "))}")
         }
+    }
+}
+
+private enum CustomTagsReader {
+    /// Limit: every report of a node carries its tags.
+    static let maximumCount: Int = 32
+    private static let maximumValueBytes: Int = 255
+
+    static func tags(reader: ValueReader) -> [String: String]?? {
+        guard reader.node.content != .invalid else { return nil }
+        guard !reader.node.isNull else { return .some(nil) }
+        guard let entries = reader.node.entries, entries.count <= maximumCount else {
+            reader.collector.error(
+                about: reader.name, "\"\(reader.name)\" must be a mapping of at most \(maximumCount) tags", hint: "example: {dc: east}")
+            return nil
+        }
+        var tags: [String: String] = [:]
+        for entry in entries { tags[entry.key] = value(of: entry, reader: reader) }
+        return .some(tags.isEmpty ? nil : tags)
     }
 
     /// nil if the name or the value is wrong, which is reported.

@@ -4,7 +4,7 @@ import ClusterModel
 extension ValueKind where Value == CopyMethod {
     static var method: ValueKind {
         let names = CopyMethod.presetNames.joined(separator: ", ")
-        return ValueKind(expected: "\(names), or a command with a name", form: .method) {
+        return ValueKind(expected: "\(names), or a command with a name", form: .method, isFreeText: true) {
             MethodReader(name: $0.name, collector: $0.collector).method($0.node)
         } show: {
             ShownValue(text: $0.shown(hidingSecrets: true), secret: Secret($0.shown(hidingSecrets: false)))
@@ -15,7 +15,7 @@ extension ValueKind where Value == CopyMethod {
 extension ValueKind where Value == [CopyMethod] {
     static var methods: ValueKind {
         let one = ValueKind<CopyMethod>.method
-        return ValueKind(expected: one.expected, form: one.form, isList: true) { reader in
+        return ValueKind(expected: one.expected, form: one.form, isList: true, isFreeText: true) { reader in
             let elements = reader.node.elements ?? [reader.node]
             let methods = elements.compactMap { MethodReader(name: reader.name, collector: reader.collector).method($0) }
             return methods.count == elements.count ? methods : nil
@@ -88,7 +88,7 @@ private struct MethodReader {
         guard let words = reader(given).list("a text", { text, _ in text }), let program = words.first else { return nil }
         guard program.hasPrefix("/") || !program.contains("/"), !program.isEmpty else {
             collector.error(
-                "\"\(name)\" runs \"\(Diagnostic.excerpt(program))\"", at: given.position,
+                "\"\(name)\" runs \"\(Diagnostic.excerpt(FreeText.shown(command: program)))\"", at: given.position,
                 hint: "give an absolute path, or a name that is in /usr/bin")
             return nil
         }
@@ -122,12 +122,13 @@ extension CopyMethod {
     /// As it would be written; what is known by its name, by that.
     fileprivate func shown(hidingSecrets: Bool) -> String {
         guard self != CopyMethod.preset(name), self != .nothingElse else { return name }
-        let words = (hidingSecrets ? command.map { self.hidingSecrets($0, by: Redactor.mark) } : command).map(
-            CopyMethod.quoted
-        ).joined(separator: ", ")
+        let hides: Bool = hidingSecrets && !isPreset
+        let words: String = (hides ? FreeText.shown(arguments: command) : command).map(CopyMethod.quoted).joined(separator: ", ")
         var parts = ["name: \(CopyMethod.quoted(name))", "command: [\(words)]"]
         if timeLimit != CopyMethod.usualLimit { parts.append("time_limit: \(TypedQuantity.text(timeLimit))") }
-        if let restoreCommand { parts.append("restore_command: \(CopyMethod.quoted(restoreCommand))") }
+        if let restoreCommand {
+            parts.append("restore_command: \(CopyMethod.quoted(hides ? FreeText.shown(command: restoreCommand) : restoreCommand))")
+        }
         return "{\(parts.joined(separator: ", "))}"
     }
 

@@ -5,13 +5,13 @@ extension ValueKind where Value == [String: String] {
     ///
     /// - Parameter isLocal: They apply to one node, not to the cluster.
     static func settings(isLocal: Bool) -> ValueKind {
-        ValueKind(expected: "a mapping of PostgreSQL settings to values", form: .settings) {
+        ValueKind(expected: "a mapping of PostgreSQL settings to values", form: .settings, isFreeText: true) {
             SettingsReader(reader: $0, isLocal: isLocal).values
         } show: { values in
             let sorted: [(key: String, value: String)] = values.sorted { $0.key < $1.key }
             let plain: [String] = sorted.map { "\($0.key): \(JSONValue.string($0.value).indentedText)" }
             let shown: [String] = sorted.map {
-                "\($0.key): \(JSONValue.string(Redactor().redact(value: $0.value, named: $0.key)).indentedText)"
+                "\($0.key): \(JSONValue.string(FreeText.shown(setting: $0.key, value: $0.value)).indentedText)"
             }
             return ShownValue(text: "{\(shown.joined(separator: ", "))}", secret: shown == plain ? nil : Secret(plain.joined()))
         }

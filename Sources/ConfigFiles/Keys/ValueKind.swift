@@ -14,15 +14,16 @@ struct ValueKind<Value: Sendable>: Sendable {
     let form: ValueForm
     var isList = false
     var isSecret = false
+    var isFreeText: Bool = false
     let read: @Sendable (ValueReader) -> Value?
     let show: @Sendable (Value) -> ShownValue?
 
     init(
-        expected: String, form: ValueForm, isList: Bool = false, isSecret: Bool = false,
+        expected: String, form: ValueForm, isList: Bool = false, isSecret: Bool = false, isFreeText: Bool = false,
         read: @escaping @Sendable (ValueReader) -> Value?, show: @escaping @Sendable (Value) -> ShownValue?
     ) {
         (self.expected, self.form, self.isList, self.isSecret) = (expected, form, isList, isSecret)
-        (self.read, self.show) = (read, show)
+        (self.isFreeText, self.read, self.show) = (isFreeText, read, show)
     }
 
     /// - Parameter parse: nil for a text that is no such value; `isPlain` says that it stands without quotes.
@@ -40,7 +41,7 @@ struct ValueKind<Value: Sendable>: Sendable {
     // MARK: kinds made of others
 
     static func optional<Wrapped>(_ kind: ValueKind<Wrapped>) -> Self where Value == Wrapped? {
-        Self(expected: kind.expected, form: kind.form, isList: kind.isList, isSecret: kind.isSecret) {
+        Self(expected: kind.expected, form: kind.form, isList: kind.isList, isSecret: kind.isSecret, isFreeText: kind.isFreeText) {
             kind.read($0).map { $0 }
         } show: {
             $0.flatMap(kind.show)
@@ -62,7 +63,30 @@ struct ValueKind<Value: Sendable>: Sendable {
     }
 }
 
+extension ValueKind where Value == [String] {
+    /// A program and its arguments.
+    static var command: ValueKind {
+        ValueKind(expected: "a text", form: .text, isList: true, isFreeText: true) {
+            $0.list("a text") { text, _ in text }
+        } show: { words in
+            let shown: [String] = FreeText.shown(arguments: words)
+            return ShownValue(
+                text: shown.count == 1 ? shown[0] : "[\(shown.joined(separator: ", "))]",
+                secret: shown == words ? nil : Secret(words.joined(separator: "\n")))
+        }
+    }
+}
+
 extension ValueKind where Value == String {
+    /// Any text, of which nothing is shown.
+    static var freeText: ValueKind {
+        ValueKind(expected: "a text", form: .text, isFreeText: true) {
+            $0.value("a text") { text, _ in text }
+        } show: {
+            ShownValue(text: FreeText.shown(value: $0), secret: Secret($0))
+        }
+    }
+
     static var path: ValueKind { ValueKind("an absolute path", .path) { text, _ in normalizedPath(text) } }
 
     /// `text` without a slash at the end; nil when it is not absolute.

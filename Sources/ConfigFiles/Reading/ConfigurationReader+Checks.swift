@@ -13,7 +13,6 @@ extension ConfigurationReader {
         checkJoin(configuration)
         checkPorts(configuration)
         checkChosenAddresses(configuration)
-        checkToken(configuration.api)
         checkElection(configuration.raft, lease: configuration.failover.likelyLease)
         checkLease(configuration)
         checkWatchdog(configuration)
@@ -191,27 +190,6 @@ extension ConfigurationReader {
             collector.error(
                 about: "proxy.bind_address", "proxy.bind_address does not cover vip.address \(vip), which moves between nodes",
                 hint: "use 0.0.0.0 or ::, or remove the key")
-        }
-    }
-
-    // MARK: token
-
-    /// K10, K11: who can reach the API from outside must prove who he is.
-    private func checkToken(_ api: NodeConfiguration.API) {
-        guard api.authToken == nil, api.authTokenFile == nil, !collector.isWritten("api.auth_token_file") else {
-            return
-        }
-        let hint = "set api.auth_token_file to a file with a long random text"
-        if let open = api.bindAddresses.first(where: { !$0.isLoopback }) {
-            // A token that was refused has its own error.
-            guard !collector.errors.contains(where: { $0.message.contains("the token has characters") }) else { return }
-            collector.error(
-                about: "api.bind_address", "api.bind_address \(open) is not loopback, and there is no token", hint: hint
-            )
-        } else {
-            collector.warning(
-                about: "api", "there is no api.auth_token: any local user can change the cluster", hint: hint
-            )
         }
     }
 

@@ -214,14 +214,9 @@ struct YAMLComposer {
         let isReaderError = parser.pointee.error == YAML_READER_ERROR
         let position = isReaderError ? position(ofByte: parser.pointee.problem_offset) : TextPosition(parser.pointee.problem_mark)
         let tab = problem.contains("cannot start any token") ? "indent with spaces, and quote special characters" : nil
-        let noBreak = "a colon is followed by a no-break space (U+00A0); replace it with a space"
-        note(.syntax, "\(problem)\(context)", at: position, hint: hasNoBreakSpace(near: position) ? noBreak : tab)
-    }
-
-    /// The parser notices it on that line or the next.
-    private func hasNoBreakSpace(near position: TextPosition) -> Bool {
-        let lines = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        return lines.prefix(position.line).suffix(2).contains { $0.firstRange(of: ":\u{A0}".utf8) != nil }
+        // The parser notices it on that line or the next.
+        let noBreak: String? = NoBreakSpace.hint(line: position.line, in: input) ?? NoBreakSpace.hint(line: position.line - 1, in: input)
+        note(.syntax, "\(problem)\(context)", at: position, hint: noBreak ?? tab)
     }
 
     private func position(ofByte offset: Int) -> TextPosition {

@@ -1,10 +1,13 @@
 import ClusterModel
+import FoundationEssentials
 import Secrecy
 
 /// Who may do what: the tokens, and how often somebody may try.
 package struct AccessControl: Sendable {
     package enum Need: Sendable, Hashable {
-        case probe, read
+        case probe
+        /// Nothing on loopback, unless `api.protect_reads` is set; else any token.
+        case localRead
         /// A token of at least this role, or the unix socket.
         case role(TokenRole)
     }
@@ -27,6 +30,8 @@ package struct AccessControl: Sendable {
         /// For the audit log.
         package var actor: String
         package var role: TokenRole
+        /// Came over TCP without a token.
+        var isAnonymous: Bool = false
     }
 
     private let token: @Sendable () -> [UInt8]?
@@ -37,7 +42,7 @@ package struct AccessControl: Sendable {
 
     /// - Parameters:
     ///   - token: `api.auth_token` at this moment, an admin's; nil or empty: none.
-    ///   - named: The cluster's named tokens at this moment. Without any token at all changes are open (K11).
+    ///   - named: The cluster's named tokens at this moment.
     package init(
         token: @escaping @Sendable () -> [UInt8]?, named: @escaping @Sendable () async -> [NamedToken] = { [] },
         protectReads: @escaping @Sendable () -> Bool = { false },
@@ -51,27 +56,28 @@ package struct AccessControl: Sendable {
     }
 
     /// - Parameter isChange: Counts against the limit of changes.
-    /// - Throws: `rate_limited` before the token is looked at (H03), `unauthenticated` or `forbidden` (H02).
+    /// - Throws: `invalid_request` for a token in clear text beyond loopback and `rate_limited` (H03), both before the token is
+    ///   looked at; `unauthenticated` or `forbidden` (H02).
     func admit(_ request: APIRequest, as need: Need, isChange: Bool = false) async throws(BastionError) -> Admission {
         guard case .address(let address) = request.peer else {
             return Admission(actor: request.peer.actor(request.header("x-pgbastion-sudo-user")), role: .admin)
         }
-        if isChange, !changes.take(address) { throw tooMany("changes") }
-        let own = token() ?? []
-        let others = await named()
-        guard !own.isEmpty || !others.isEmpty else { return Admission(actor: "\(address) without token", role: .admin) }
-        guard let given = request.header("authorization") else {
-            switch need {
-            case .probe: return Admission(actor: address, role: .read)
-            case .read where !protectReads(): return Admission(actor: address, role: .read)
-            default: return try refuse(address, .unauthenticated, "authorization required")
-            }
+        let isLoopback: Bool = IPHost(address)?.isLoopback == true
+        let authorization: String? = request.header("authorization")
+        if authorization == nil, need == .probe || (need == .localRead && isLoopback && !protectReads()) {
+            return Admission(actor: address, role: .read, isAnonymous: true)
         }
+        guard isLoopback || request.isEncrypted else {
+            throw request.plainRefusal("beyond loopback, plain HTTP serves only probes that carry no API token")
+        }
+        // No token is guessed here, so it does not count against the limits that an address shares with its other users.
+        guard let authorization else { throw BastionError(.unauthenticated, "authorization required") }
+        if isChange, !changes.take(address) { throw tooMany("changes") }
         if !failures.has(address) { throw tooMany("failed authentications") }
-        guard let presented = AccessControl.bearerToken(given) else {
+        guard let presented = AccessControl.presentedToken(authorization) else {
             return try refuse(address, .unauthenticated, "invalid authorization format, expected Bearer token")
         }
-        guard let found = AccessControl.owner(of: presented, own: own, others: others) else {
+        guard let found = AccessControl.owner(of: presented, own: token() ?? [], others: await named()) else {
             return try refuse(address, .forbidden, "invalid token")
         }
         let admission = Admission(actor: found.name.map { "token \($0) from \(address)" } ?? "token from \(address)", role: found.role)
@@ -90,14 +96,19 @@ package struct AccessControl: Sendable {
             detail: "Allowed are \(RateLimiter.burst) at once and \(RateLimiter.perSecond) per second.")
     }
 
-    /// Q04: the scheme word in any case; nil for another scheme.
-    static func bearerToken(_ header: String) -> [UInt8]? {
-        let bytes = Array(header.utf8)
-        let scheme = Array("bearer".utf8)
-        guard bytes.count >= scheme.count, zip(bytes, scheme).allSatisfy({ $0 | 0x20 == $1 }) else { return nil }
-        let rest = bytes.dropFirst(scheme.count)
-        guard rest.isEmpty || rest.first == 0x20 else { return nil }
-        return Array(rest.drop { $0 == 0x20 })
+    /// Q04: a bearer token, or the password of Basic authentication (RFC 7617) with any user name; nil for anything else.
+    private static func presentedToken(_ header: String) -> [UInt8]? {
+        let scheme: Substring = header.prefix { $0 != " " }
+        let credentials: Substring = header.dropFirst(scheme.count).drop { $0 == " " }
+        switch scheme.lowercased() {
+        case "bearer": return Array(credentials.utf8)
+        case "basic":
+            guard let pair = Data(base64Encoded: String(credentials)), let colon = pair.firstIndex(of: UInt8(ascii: ":")) else {
+                return nil
+            }
+            return Array(pair[colon...].dropFirst())
+        default: return nil
+        }
     }
 
     /// H04: digests are compared, all bytes of all of them, so that time tells nothing of any token.

@@ -32,6 +32,14 @@ package enum Endpoint: Sendable, Hashable, CustomStringConvertible {
         }
     }
 
+    /// - Throws: `usage` if a token sent here would leave this machine unencrypted.
+    package func requireSafeForToken() throws(BastionError) {
+        guard case .http(let host, let port) = self, host != "localhost", IPHost(host)?.isLoopback != true else { return }
+        throw BastionError(
+            .usage, "the API token would travel unencrypted to \(self)", detail: "Nothing was sent.",
+            hint: "use \(Endpoint.https(host: host, port: port)); `pgbastion context add` stores the cluster's CA for it")
+    }
+
     /// The value of the `Host` header.
     var hostHeader: String {
         switch self {

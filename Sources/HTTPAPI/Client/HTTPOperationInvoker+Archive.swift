@@ -66,6 +66,7 @@ extension HTTPOperationInvoker: ArchiveClient {
         if let cluster = request.previousClusterID { fields.append(("previous_cluster_id", cluster)) }
         if !request.includesConfiguration { fields.append(("no_config", "true")) }
         if !request.includesRunbooks { fields.append(("no_runbooks", "true")) }
+        if request.keepsFreeText == true { fields.append(("free_text", "true")) }
         if let time = request.createdAt { fields.append(("created_at", "\(time)")) }
         return fields.map { "\($0.0)=\(RequestNotes.encoded($0.1))" }.joined(separator: "&")
     }

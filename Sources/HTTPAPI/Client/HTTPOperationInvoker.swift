@@ -103,13 +103,18 @@ package struct HTTPOperationInvoker: OperationInvoker {
             if let user = settings.sudoUser.flatMap({ RequestID($0) }) {
                 request.headers.append((name: "X-Pgbastion-Sudo-User", value: user.rawValue))
             }
-        case .http, .https: try authorize(&request)
+        case .http, .https: try authorize(&request, for: endpoint)
         }
         return try await HTTPExchange(deadline: deadline, settings: settings).run(request, to: endpoint)
     }
 
-    private func authorize(_ request: inout ClientRequest) throws(ExchangeFailure) {
+    private func authorize(_ request: inout ClientRequest, for endpoint: Endpoint) throws(ExchangeFailure) {
         guard let token = settings.token else { return }
+        do throws(BastionError) {
+            try endpoint.requireSafeForToken()
+        } catch {
+            throw ExchangeFailure(reason: error.message, wasSent: false, refusal: error)
+        }
         guard let text = String(validating: token.value, as: UTF8.self),
             text.utf8.allSatisfy({ $0 > 0x1F && $0 < 0x7F })
         else {

@@ -41,7 +41,8 @@ package enum OpenAPIDocument {
 
     private static let description = """
         Every node answers every request: what another node must do is passed on over the Raft port. Bodies are JSON whatever \
-        Content-Type says. Over the unix socket no token is needed.
+        Content-Type says. Over the unix socket no token is needed. Where the token is optional, it is so on loopback only. \
+        Beyond loopback a token needs TLS.
         """
 
     /// `GET /raft/state`, ...: what the document lists, in the route table's words.
@@ -102,7 +103,7 @@ enum OpenAPIOperation {
         var members: [(String, JSONValue)] = [
             ("operationId", .string(identifier(method, path))), ("summary", .string(definition.summary)),
             ("description", .string(text.joined(separator: " "))), ("tags", .array([.string("operations")])),
-            ("security", security(definition.requiredRole() == .read ? .read : .change(.operate))),
+            ("security", security(.operation)),
             ("parameters", .array(query.map(parameter) + headers(method))),
         ]
         if method == "POST" { members.append(("requestBody", requestBody(definition.parameters))) }
@@ -129,9 +130,8 @@ enum OpenAPIOperation {
     private static func security(_ access: Route.Access) -> JSONValue {
         let token = JSONValue.record([("token", .array([]))])
         return switch access {
-        case .change: .array([token])
-        // Open unless `api.protect_reads` is set.
-        case .read, .operation: .array([.object([]), token])
+        case .read, .change, .operation: .array([token])
+        case .localRead: .array([.object([]), token])
         case .probe: .array([])
         }
     }
@@ -161,7 +161,7 @@ enum OpenAPIOperation {
         let name = JSONValue.record([("type", .string("string")), ("pattern", .string("^[A-Za-z0-9._-]{1,128}$"))])
         return .record([
             ("name", .string("Idempotency-Key")), ("in", .string("header")), ("required", .bool(false)),
-            ("description", .string("the same key within 7 days returns the first outcome and does nothing")),
+            ("description", .string("repeating one of the last 100,000 keys does not repeat its change")),
             ("schema", name),
         ])
     }

@@ -12,7 +12,12 @@ package enum ArchiveHeaders {
 enum BackupRoutes {
     static let routes: [Route] = [
         Route(["GET"], "/v1/backup/archive", .change(.operate), about: archiveAbout) { call throws(BastionError) in
-            let archive = try await call.node.archive(try request(call.query), try call.metadata())
+            var asked: ArchiveRequest = try request(call.query)
+            if call.query["free_text"] == .bool(true) {
+                try call.admission.require(.admin)
+                asked.keepsFreeText = true
+            }
+            let archive = try await call.node.archive(asked, try call.metadata())
             var response = APIResponse(status: 200, contentType: "application/gzip")
             response.archive = archive
             response.headers = [
@@ -24,6 +29,11 @@ enum BackupRoutes {
         .post("/v1/backup/record", about: recordAbout) { call throws(BastionError) in
             let record = try JSONText.decode(BackupRecord.self, from: call.request.body)
             let reply = try await call.gateway.submit(.recordBackup(record), metadata: try call.metadata(), forward: call.forward)
+            if let failure = BackupStanding(await call.gateway.view()).fadingDataFailure {
+                var renewal: RequestMetadata = try call.metadata()
+                (renewal.requestID, renewal.idempotencyKey) = (.random("backup-"), nil)
+                _ = try await call.gateway.submit(.recordBackup(failure), metadata: renewal, forward: call.forward)
+            }
             return try .json(Recorded(recorded: true, alreadySo: reply.alreadySo))
         },
         .post("/v1/backup/claim", about: claimAbout) { call throws(BastionError) in
@@ -71,6 +81,7 @@ enum BackupRoutes {
             ParameterDefinition(name: "previous_cluster_id", kind: .text, help: "cluster of that backup"),
             ParameterDefinition(name: "no_config", kind: .flag, help: "leave the configuration file out"),
             ParameterDefinition(name: "no_runbooks", kind: .flag, help: "leave the site's runbooks out"),
+            ParameterDefinition(name: "free_text", kind: .flag, help: "keep commands, for a caller that encrypts; needs role admin"),
             ParameterDefinition(name: "created_at", kind: .integer, help: "seconds since 1970 instead of now"),
         ], answers: [.text("the backup, followed by the trailers X-Content-SHA256 and X-Content-Length", "application/gzip")])
     private static let recordAbout = RouteAbout(

@@ -4,31 +4,31 @@ import Operations
 /// The reads of the operations guide (E01, E02, E05, E07 to E11).
 enum GuideReads {
     static let routes: [Route] = [
-        .get("/raft/state", about: .init("Raft as this node sees it", rows: ["E01"], RaftStatusOutput.self)) {
+        .get("/raft/state", .localRead, about: .init("Raft as this node sees it", rows: ["E01"], RaftStatusOutput.self)) {
             call throws(BastionError) in try .json(RaftStatusOutput(await call.gateway.view()))
         },
-        .get("/raft/peers", about: peersAbout) { call throws(BastionError) in
+        .get("/raft/peers", .localRead, about: peersAbout) { call throws(BastionError) in
             try .json(PeersShape(await call.gateway.view()))
         },
         .get("/members", about: peersAbout) { call throws(BastionError) in
             try .json(PeersShape(await call.gateway.view()))
         },
-        .get("/raft/directives", about: directivesAbout) { call throws(BastionError) in try await directives(call) },
+        .get("/raft/directives", .localRead, about: directivesAbout) { call throws(BastionError) in try await directives(call) },
         .get("/directives", about: directivesAbout) { call throws(BastionError) in try await directives(call) },
         .get("/raft/directives/{id}", about: .init("one directive of the Raft leader", rows: ["E05"], DirectiveRow.self)) {
             call throws(BastionError) in try await directive(call)
         },
         Route(["GET", "HEAD", "OPTIONS"], "/health", .probe, about: healthAbout) { call throws(BastionError) in try await health(call) },
-        .get("/cluster", about: .init("routing and members", rows: ["E08", "X13"], ClusterShape.self)) {
+        .get("/cluster", .localRead, about: .init("routing and members", rows: ["E08", "X13"], ClusterShape.self)) {
             call throws(BastionError) in try .json(ClusterShape(await call.patroniView()))
         },
-        .get("/cluster/state", about: .init("the cluster on one page", rows: ["E09"], ClusterStateShape.self)) {
+        .get("/cluster/state", .localRead, about: .init("the cluster on one page", rows: ["E09"], ClusterStateShape.self)) {
             call throws(BastionError) in try .json(ClusterStateShape(await call.gateway.view()))
         },
-        .get("/cluster/replication", about: .init("lag and slots", rows: ["E10"], ReplicationShape.self)) {
+        .get("/cluster/replication", .localRead, about: .init("lag and slots", rows: ["E10"], ReplicationShape.self)) {
             call throws(BastionError) in try .json(ReplicationShape(await call.gateway.view()))
         },
-        .get("/cluster/health/history", about: historyAbout) { call throws(BastionError) in
+        .get("/cluster/health/history", .localRead, about: historyAbout) { call throws(BastionError) in
             try await healthHistory(call)
         },
         .get("/nodes", about: .init("the registered nodes", rows: ["X06"], NodesShape.self)) {
@@ -38,6 +38,9 @@ enum GuideReads {
             try .json(history(await call.patroniView()))
         },
     ]
+
+    /// Replaces free text for callers without a token: it can quote a setting, or the output of a command.
+    private static let withheld: String = "the details need an API token"
 
     private static let peersAbout = RouteAbout("the members of the Raft group", rows: ["E02", "X05"], PeersShape.self)
 
@@ -73,9 +76,12 @@ enum GuideReads {
         ])
 
     private static func directives(_ call: RouteCall) async throws(BastionError) -> APIResponse {
-        let view = await call.gateway.view()
-        return try .json(
-            DirectiveListOutput(view, node: call.query["node"]?.string, status: call.query["status"]?.string))
+        var view: ClusterView = await call.gateway.view()
+        for index in view.directives.indices where call.admission.isAnonymous {
+            view.directives[index].params = [:]
+            view.directives[index].error = view.directives[index].error.map { _ in withheld }
+        }
+        return try .json(DirectiveListOutput(view, node: call.query["node"]?.string, status: call.query["status"]?.string))
     }
 
     private static func directive(_ call: RouteCall) async throws(BastionError) -> APIResponse {
@@ -90,7 +96,8 @@ enum GuideReads {
     /// pgbastion's own monitoring reads it.
     private static func health(_ call: RouteCall) async throws(BastionError) -> APIResponse {
         let cluster: PatroniView = await call.patroniView()
-        let report = HealthReport(cluster.view)
+        var report: HealthReport = HealthReport(cluster.view)
+        if call.admission.isAnonymous, report.readinessProblems != nil { report.readinessProblems = [withheld] }
         let asksAsPatroni: Bool = call.request.method == "OPTIONS" || call.node.patroniCompatibility()
         return try .json(report, status: (asksAsPatroni ? cluster.isRunning : report.status == "ok") ? 200 : 503)
     }

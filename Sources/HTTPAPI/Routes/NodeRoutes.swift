@@ -20,7 +20,7 @@ enum NodeRoutes {
         .get("/patroni", about: .init("this node's server, as Patroni shows one", rows: ["X11"], PatroniShape.self)) {
             call throws(BastionError) in try .json(PatroniShape(await call.patroniView()))
         },
-        .get("/metrics", about: patroniMetricsAbout) { call throws(BastionError) in
+        .get("/metrics", .probe, about: patroniMetricsAbout) { call throws(BastionError) in
             APIResponse(status: 200, contentType: metricsType, body: Array(PatroniMetrics.text(of: await call.patroniView()).utf8))
         },
         .get("/openapi.json", about: openAPIAbout) { _ throws(BastionError) in

@@ -24,6 +24,7 @@ package struct APIRequest: Sendable {
     package var headers: [(name: String, value: String)]
     package var body: [UInt8]
     package var peer: Peer
+    package var isEncrypted: Bool = false
     /// It came without TLS where only TLS is taken; its body was not read.
     package var isPlainRefused = false
 
@@ -39,6 +40,19 @@ package struct APIRequest: Sendable {
     }
 
     package func header(_ name: String) -> String? { headers.first { $0.name == name }?.value }
+
+    /// Names the address that the client used, with the other scheme, and nothing of the cluster.
+    func plainRefusal(_ message: String) -> BastionError {
+        var address: String = "https://"
+        do throws(BastionError) {
+            address = try Endpoint("https://" + (header("host") ?? "")).description
+        } catch {
+            // A host that is none says nothing about where to go.
+        }
+        return BastionError(
+            .invalidRequest, message, detail: "Nothing was done. An API token sent on this connection may have been exposed.",
+            hint: "use \(address)")
+    }
 }
 
 /// Path and query of a request, decoded.

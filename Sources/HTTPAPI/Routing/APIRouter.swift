@@ -96,17 +96,8 @@ package struct APIRouter: Sendable {
         return response
     }
 
-    /// Names the address that the client used, with the other scheme, and nothing of the cluster.
     private func refusePlain(_ request: APIRequest, _ requestID: RequestID) async -> APIResponse {
-        var address = "https://"
-        do throws(BastionError) {
-            address = try Endpoint("https://" + (request.header("host") ?? "")).description
-        } catch {
-            // A host that is none says nothing about where to go.
-        }
-        let error = BastionError(
-            .invalidRequest, "plain HTTP was sent to a port that takes TLS only",
-            detail: "Nothing was done. An API token sent on this connection may have been exposed.", hint: "use \(address)")
+        let error: BastionError = request.plainRefusal("plain HTTP was sent to a port that takes TLS only")
         guard request.target.hasPrefix("/v1/") else { return .failure(error, requestID: requestID.rawValue) }
         let envelope = OperationEnvelope(
             kind: "ErrorResult", capturedAt: await node.gateway.view().capturedAt, requestID: requestID, error: error)
@@ -132,18 +123,17 @@ package struct APIRouter: Sendable {
 
     private func need(_ access: Route.Access, _ operation: OperationDefinition?) -> AccessControl.Need {
         switch access {
-        case .read: return .read
+        case .read: return .role(.read)
+        case .localRead: return .localRead
         case .change(let role): return .role(role)
         case .probe: return .probe
-        case .operation:
-            let role = operation?.requiredRole() ?? .read
-            return role == .read ? .read : .role(role)
+        case .operation: return .role(operation?.requiredRole() ?? .read)
         }
     }
 
     private func isChange(_ access: Route.Access, _ request: APIRequest, _ operation: OperationDefinition?) -> Bool {
         switch access {
-        case .read, .probe: false
+        case .read, .localRead, .probe: false
         case .change: true
         case .operation: operation.map { $0.risk != .reads } ?? false
         }

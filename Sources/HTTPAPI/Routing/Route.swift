@@ -4,8 +4,10 @@ import Operations
 /// One route: methods, a template such as `/raft/directives/{id}`, what is said of it, and what answers it.
 struct Route: Sendable {
     enum Access: Sendable {
-        /// Open, unless `api.protect_reads` is set (Q05).
+        /// Needs a token of any role.
         case read
+        /// Open on loopback, unless `api.protect_reads` is set (Q05). It must show no setting, command, rule or audit entry.
+        case localRead
         /// Needs a token of at least this role.
         case change(TokenRole)
         /// Always open: load balancers and supervisors carry no token (X09, X10, `/health`).
@@ -80,7 +82,7 @@ struct RouteCall: Sendable {
         try admission.require(definition.requiredRole(given: given, overrides: overrides))
     }
 
-    /// Q10: the same key within 7 days returns the first outcome.
+    /// Q10: the same key again returns the first outcome.
     func metadata() throws(BastionError) -> RequestMetadata {
         var key: RequestID?
         if let text = request.header("idempotency-key") {

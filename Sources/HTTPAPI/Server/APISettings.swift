@@ -63,7 +63,7 @@ package struct APISettings: Sendable {
     package var socketPath: String?
     /// Group of the socket file; nil: that of the process.
     package var socketGroup: UInt32?
-    /// `api.auth_token` at this moment; nil or empty: changes are open.
+    /// `api.auth_token` at this moment; nil or empty: none.
     package var token: @Sendable () -> [UInt8]?
     /// The cluster's named tokens at this moment.
     package var namedTokens: @Sendable () async -> [AccessControl.NamedToken]

@@ -15,19 +15,18 @@ struct ServerAdapter: Sendable {
         var response: APIResponse
         var mustClose = false
         let peer = await peer(of: channel)
-        var head = apiRequest(request, body: [], peer)
+        var head = apiRequest(request, peer)
+        head.isEncrypted = await isEncrypted(channel)
         do {
-            if requiresTLS(), await !isEncrypted(channel) {
+            if requiresTLS(), !head.isEncrypted {
                 // What follows should not have been sent: it is not read.
                 mustClose = true
                 head.isPlainRefused = true
-                // The library keeps it apart.
-                if let host = request.head.authority { head.headers.append((name: "host", value: host)) }
                 response = await answer(head)
                 response.headers.append((name: "Connection", value: "close"))
             } else {
-                let body = try await readBody(request, channel)
-                response = await answer(apiRequest(request, body: body, peer))
+                head.body = try await readBody(request, channel)
+                response = await answer(head)
             }
         } catch let error as BastionError {
             // H09: what was not read would be taken for the next request.
@@ -67,10 +66,11 @@ struct ServerAdapter: Sendable {
         return address.hasPrefix(prefix) && address.contains(".") ? String(address.dropFirst(prefix.count)) : address
     }
 
-    private func apiRequest(_ request: Request, body: [UInt8], _ peer: APIRequest.Peer) -> APIRequest {
-        APIRequest(
-            method: request.method.rawValue, target: request.head.path ?? "/",
-            headers: request.headers.map { (name: $0.name.canonicalName, value: $0.value) }, body: body, peer: peer)
+    private func apiRequest(_ request: Request, _ peer: APIRequest.Peer) -> APIRequest {
+        var headers: [(name: String, value: String)] = request.headers.map { (name: $0.name.canonicalName, value: $0.value) }
+        // The library keeps it apart.
+        if let host = request.head.authority { headers.append((name: "host", value: host)) }
+        return APIRequest(method: request.method.rawValue, target: request.head.path ?? "/", headers: headers, peer: peer)
     }
 
     /// - Throws: `too_large`, or `timeout` when the body does not arrive in time.

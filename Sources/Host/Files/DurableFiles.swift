@@ -172,8 +172,9 @@ extension DurableFiles {
 
     /// Private, and short enough for a Unix socket.
     package static func makeTemporaryDirectory(named name: String) throws(BastionError) -> String {
-        guard let path = FileEntry.makeTemporaryDirectory(prefix: "/tmp/pgbastion-\(name)-") else {
-            throw failure("could not create a directory in", "/tmp")
+        let parent: String = TemporaryPlace.choose(among: TemporaryPlace.shared)
+        guard let path = FileEntry.makeTemporaryDirectory(prefix: "\(parent)/pgbastion-\(name)-") else {
+            throw failure("could not create a directory in", parent)
         }
         return path
     }

@@ -80,7 +80,10 @@ package struct ExternalTool: Sendable {
     }
 
     private func execute(_ path: String, _ arguments: [String]) async throws -> Outcome {
-        var child = ChildProcess(path: path, arguments: arguments, environment: environment, inherits: true)
+        var variables: [String: String] = environment
+        let temporary: String = TemporaryPlace.choose()
+        if temporary != Self.variable("TMPDIR") ?? "/tmp" { variables["TMPDIR"] = temporary }
+        var child = ChildProcess(path: path, arguments: arguments, environment: variables, inherits: true)
         (child.input, child.isolation) = (input?.descriptor ?? pipedInput, input == nil && pipedInput == nil ? .none : .session)
         let result = try await child.run(collector: Output())
         let secrets = ["AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "RCLONE_CONFIG_PASS"].compactMap(Self.variable).map { Secret($0) }

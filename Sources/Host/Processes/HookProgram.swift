@@ -39,7 +39,7 @@ package final class HookProgram: Sendable {
         close(channel[1])
         guard status == 0 else {
             close(channel[0])
-            throw BastionError(.failed, "could not run \"\(program)\"", detail: String(cString: strerror(status)))
+            throw BastionError(.failed, "could not run \"\(FreeText.shown(command: program))\"", detail: String(cString: strerror(status)))
         }
         (pid, output) = (started, channel[0])
     }

@@ -79,6 +79,7 @@ package struct HostProcess: Sendable, Hashable {
 
     /// The counters of its main task, which exclude children such as `restore_command`.
     package var sample: ProcessSample? { ProcessSample { text(of: "task/\(pid)/\($0)") } }
+    package var asPostmasterChild: PostmasterChild? { PostmasterChild(stat: text(of: "stat")) }
 
     /// The systemd service that it runs in.
     package var unit: String? {

@@ -38,6 +38,8 @@ final class SQLiteDatabase {
         _ = pgb_sqlite_no_checkpoint_on_close(handle)
         try execute("PRAGMA locking_mode = EXCLUSIVE")
         try require("PRAGMA journal_mode = WAL", is: "wal")
+        // Otherwise the journal of a large statement goes to the temporary directory.
+        try execute("PRAGMA temp_store = MEMORY")
         try execute("PRAGMA synchronous = FULL")
         // Without FULL a commit is not fsynced, and an acknowledged entry could be lost.
         try require("PRAGMA synchronous", is: "2")

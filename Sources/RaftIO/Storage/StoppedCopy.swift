@@ -1,6 +1,5 @@
 import CLinux
 import ClusterModel
-import FoundationEssentials
 import Glibc
 import Host
 
@@ -14,7 +13,8 @@ struct StoppedCopy {
 
     init(of directory: String) throws(BastionError) {
         original = directory
-        let base = ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"
+        let bytes: Int = StoppedCopy.files.reduce(StoppedCopy.pieceBytes) { $0 + (FileStatus(of: "\(directory)/\($1)")?.size ?? 0) }
+        let base: String = TemporaryPlace.choose(bytes: UInt64(bytes))
         guard let made = FileEntry.makeTemporaryDirectory(prefix: "\(base)/pgbastion-stopped-") else {
             throw StoreFiles.failure("could not create a directory in", base)
         }

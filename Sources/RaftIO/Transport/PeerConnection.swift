@@ -27,12 +27,9 @@ final class PeerConnection: ChannelInboundHandler {
     var running = 0
     /// When `IncarnationRegistry` was last told that the other side lives, in raw nanoseconds.
     var lastNoted: Int64 = 0
-    /// nil on a connection without TLS.
-    var tls: TLSHandler?
-    /// Nothing is proven, and the address is nobody's: it may only ask whether pgbastion is here.
-    var isStranger = false
-    /// Somebody connected and has said nothing: it is open whether it will be encrypted.
-    var isUndecided = false
+    let tls: TLSHandler
+    /// It has proven the API token, not the cluster secret.
+    var isJoining: Bool = false
     private(set) var remote: PeerHello?
     private(set) var purpose: PeerPurpose?
     /// What the log calls the other side before its name is known.
@@ -50,25 +47,23 @@ final class PeerConnection: ChannelInboundHandler {
     var onFrame: ((PeerConnection, PeerFrame) -> Void)?
 
     private let gate: any ConnectionGate
-    let decoder: PeerFrameDecoder
+    let decoder: PeerFrameDecoder = PeerFrameDecoder()
     private let settings: TransportSettings
     private var phase = Phase.starting
     private var context: ChannelHandlerContext?
     private var timer: Scheduled<Void>?
 
-    init(role: Role, gate: any ConnectionGate, decoder: PeerFrameDecoder, settings: TransportSettings) {
+    init(role: Role, tls: TLSHandler, gate: any ConnectionGate, settings: TransportSettings) {
         self.role = role
         self.gate = gate
-        self.decoder = decoder
+        self.tls = tls
         self.settings = settings
     }
 
     var isOpen: Bool { phase == .open }
     /// Somebody took the connection, whatever came of it.
     private(set) var wasReached = false
-    /// This machine talks to itself, over any of its addresses.
-    var isLocal: Bool { context?.remoteAddress?.ipAddress.map { $0 == context?.localAddress?.ipAddress } ?? false }
-    var remoteHost: String? { context?.remoteAddress?.ipAddress }
+    var remoteHost: String { remoteSocketAddress?.ipAddress ?? "" }
     var isWritable: Bool { phase == .open && context?.channel.isWritable == true }
 
     // MARK: Sending
@@ -195,7 +190,7 @@ final class PeerConnection: ChannelInboundHandler {
 
     private func answer(_ message: HandshakeMessage) {
         purpose = message.purpose
-        if let rejection = gate.refusal(of: message.hello, purpose: message.purpose, over: self) {
+        if let rejection = gate.refusal(of: message, over: self) {
             reject(rejection)
             return
         }
@@ -212,7 +207,7 @@ final class PeerConnection: ChannelInboundHandler {
             close(error)
             return
         }
-        if purpose != .probe, let rejection = gate.refusal(of: hello, purpose: purpose, over: self) {
+        if purpose != .probe, let rejection = gate.refusal(of: HandshakeMessage(purpose: purpose, hello: hello), over: self) {
             close(rejection.error)
             return
         }
@@ -231,8 +226,9 @@ final class PeerConnection: ChannelInboundHandler {
     }
 
     private func sendHello(_ purpose: PeerPurpose) {
-        let hello = gate.ownHello()
-        let message = HandshakeMessage(purpose: purpose, hello: isStranger ? hello.forStrangers : hello)
+        var message = HandshakeMessage(purpose: purpose, hello: gate.ownHello())
+        // Only the dialler of a lane gets here, and only once the other side has proven the token do the bytes leave.
+        if isJoining, PeerLane(purpose) != nil { message.secret = gate.handedSecret()?.revealed }
         send(PeerFrame(kind: .hello, payload: HandshakeCoding.encode(message)))
     }
 
@@ -258,7 +254,8 @@ extension tcp_info {
 protocol ConnectionGate: AnyObject {
     func ownHello() -> PeerHello
     /// nil: the other side may talk to this node.
-    func refusal(of hello: PeerHello, purpose: PeerPurpose, over connection: PeerConnection) -> Rejection?
+    func refusal(of message: HandshakeMessage, over connection: PeerConnection) -> Rejection?
+    func handedSecret() -> Secret?
     func opened(_ connection: PeerConnection, _ hello: PeerHello, _ purpose: PeerPurpose)
     func closed(_ connection: PeerConnection, wasOpen: Bool)
     func sawDamagedFrame()

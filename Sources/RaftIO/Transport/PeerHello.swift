@@ -55,24 +55,8 @@ package struct PeerHello: Codable, Sendable, Hashable {
 }
 
 extension PeerHello {
-    /// The one property that is no secret: what a new node's configuration starts from.
+    /// What a new node's configuration starts from.
     package static let configurationProperty = "configuration"
-    private static let nobody = MemberID(rawValue: 0)
-    private static let anybody: NodeName = {
-        guard let name = NodeName("pgbastion") else { preconditionFailure("the program's name is no name of a node") }
-        return name
-    }()
-
-    /// What somebody is told who proved nothing: that pgbastion is here.
-    var forStrangers: PeerHello {
-        var told = self
-        (told.clusterID, told.epoch, told.memberID) = (nil, 0, PeerHello.nobody)
-        (told.daemonIncarnation, told.generation, told.startID, told.version) = (DaemonIncarnation(rawValue: 0), 0, 0, "")
-        told.nodeName = PeerHello.anybody
-        told.properties = properties.filter { $0.key == PeerHello.configurationProperty }
-        return told
-    }
-    package var isForStrangers: Bool { memberID == PeerHello.nobody }
 }
 
 /// What a connection is for.
@@ -97,6 +81,8 @@ package enum PeerAdmission: Sendable, Hashable {
 struct HandshakeMessage: Codable, Sendable, Hashable {
     var purpose: PeerPurpose
     var hello: PeerHello
+    /// The cluster secret, for a member that has only the API token.
+    var secret: String?
 }
 
 /// Why a connection or a request was refused.

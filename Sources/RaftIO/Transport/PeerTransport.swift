@@ -4,14 +4,18 @@ import NIOPosix
 import Secrecy
 import Synchronization
 
-/// What a transport asks of its owner. All are called on its event loop and must not block, except `onRequest`.
+/// What a transport asks of its owner. All are called on its event loop and must not block, except those for requests.
 package struct TransportHandlers: Sendable {
     /// Who this node is, now.
     package var hello: @Sendable () -> PeerHello
     /// Whether another node may connect; asked for every connection in either direction, after the rules of RA19.
     package var admit: @Sendable (PeerHello, PeerPurpose) -> PeerAdmission
-    /// Asked for every connection in either direction that proves nothing.
-    package var plain: @Sendable () -> PlainConnections
+    /// A member hands over the cluster secret; false if this node does not take it.
+    package var onSecret: @Sendable (PeerHello, Secret) -> Bool = { _, _ in false }
+    /// Whether a node at this host and port may be handed the cluster secret.
+    package var mayHandSecret: @Sendable (String, Int) -> Bool = { _, _ in true }
+    /// In place of `onRequest`, for a caller that has proven only the API token.
+    package var onJoiningRequest: @Sendable (PeerHello, [UInt8]) async -> [UInt8] = { _, _ in [] }
     package var onMessage: @Sendable (PeerHello, [UInt8]) -> Void
     package var onRequest: @Sendable (PeerHello, [UInt8]) async -> [UInt8]
     package var onEvent: @Sendable (PeerEvent) -> Void
@@ -19,21 +23,19 @@ package struct TransportHandlers: Sendable {
     package init(
         hello: @escaping @Sendable () -> PeerHello,
         admit: @escaping @Sendable (PeerHello, PeerPurpose) -> PeerAdmission,
-        plain: @escaping @Sendable () -> PlainConnections = { .toJoin },
         onMessage: @escaping @Sendable (PeerHello, [UInt8]) -> Void,
         onRequest: @escaping @Sendable (PeerHello, [UInt8]) async -> [UInt8],
         onEvent: @escaping @Sendable (PeerEvent) -> Void = { _ in }
     ) {
         self.hello = hello
         self.admit = admit
-        self.plain = plain
         self.onMessage = onMessage
         self.onRequest = onRequest
         self.onEvent = onEvent
     }
 }
 
-/// Messages and requests between the nodes of a cluster, over TCP or TLS.
+/// Messages and requests between the nodes of a cluster, over TLS.
 ///
 /// Each node dials every peer twice, one connection for each lane. Messages of one lane arrive in the order they were
 /// sent as long as the connection lives; any may be lost, and urgent ones repeated (`TransportSettings.copiesOnLoss`). A member that
@@ -76,12 +78,13 @@ package final class PeerTransport: Sendable {
     ///
     /// - Parameter files: certificates take the place of secrets; their paths may be others than before.
     package func protect(with keys: MemberKeys?, files: TransportTLS? = nil) throws(BastionError) {
-        if let files { shared.setTLS(try TLSContexts(files)) } else { shared.setTLS(try TLSContexts(keys, mark: mark)) }
+        if let files {
+            shared.setTLS(try TLSContexts(files))
+        } else {
+            shared.setTLS(try TLSContexts(keys ?? MemberKeys(secrets: []), mark: mark))
+        }
         onLoop { $0.renewAll() }
     }
-
-    /// Others are let in than before: connections that prove nothing end where they are refused now.
-    package func plainConnectionsChanged() { onLoop { $0.closeRefusedPlain() } }
 
     private func onLoop(_ body: @escaping @Sendable (TransportCore) -> Void) {
         guard shared.begin() else { return }
@@ -124,9 +127,6 @@ package final class PeerTransport: Sendable {
 
     /// Whether an urgent message would leave now, over either side's connection.
     package func isConnected(_ member: MemberID) -> Bool { shared.isConnected(member) }
-
-    /// The members whose every connection, in either direction, proved that they know the secret.
-    package var provenMembers: Set<MemberID> { shared.provenMembers }
 
     /// When the last frame of a member arrived: CLOCK_MONOTONIC_RAW in nanoseconds.
     package func lastHeard(_ member: MemberID) -> Int64? { shared.lastHeard(member) }
@@ -182,13 +182,6 @@ package final class PeerTransport: Sendable {
     ///
     /// - Throws: `.forbidden` when a member answers that does not have the same secret.
     package func probe(host: String, port: Int, timeout: Duration) async throws(BastionError) -> PeerHello {
-        let hello = try await probeAsStranger(host: host, port: port, timeout: timeout)
-        guard !hello.isForStrangers else { throw TransportCore.otherSecret(at: "\(host), port \(port)") }
-        return hello
-    }
-
-    /// As `probe`; who does not have the secret gets `PeerHello.forStrangers`.
-    package func probeAsStranger(host: String, port: Int, timeout: Duration) async throws(BastionError) -> PeerHello {
         let (core, loop) = (core, loop)
         return try await waiting { completion in
             let once = Once(completion)

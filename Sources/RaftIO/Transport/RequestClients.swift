@@ -179,8 +179,9 @@ extension TransportCore {
         connection.running += 1
         let held = NIOLoopBound(connection, eventLoop: loop)
         let limit = settings.maxRequestBytes
+        let respond = connection.isJoining ? handlers.onJoiningRequest : handlers.onRequest
         Task {
-            let answer = await handlers.onRequest(remote, frame.payload)
+            let answer = await respond(remote, frame.payload)
             loop.execute { [self] in
                 defer { end() }
                 held.value.running -= 1

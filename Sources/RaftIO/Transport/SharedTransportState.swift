@@ -12,8 +12,6 @@ final class SharedTransportState: Sendable {
         var scheduled: Set<MemberID> = []
         var statistics = TransportStatistics()
         var tls: TLSContexts?
-        /// Connections that proved nothing, of members that are connected.
-        var plain: [MemberID: Int] = [:]
         var isStopped = false
         /// Work that still needs the event loop.
         var running = 0
@@ -117,12 +115,8 @@ final class SharedTransportState: Sendable {
         }
     }
 
-    func setConnected(_ member: MemberID, _ lane: PeerLane, isPlain: Bool, by change: Int) {
+    func setConnected(_ member: MemberID, _ lane: PeerLane, by change: Int) {
         state.withLock { state in
-            if isPlain {
-                let count = (state.plain[member] ?? 0) + change
-                state.plain[member] = count > 0 ? count : nil
-            }
             var lanes = state.connected[member] ?? [:]
             let count = (lanes[lane] ?? 0) + change
             lanes[lane] = count > 0 ? count : nil
@@ -134,9 +128,5 @@ final class SharedTransportState: Sendable {
     }
 
     func isConnected(_ member: MemberID) -> Bool { state.withLock { $0.connected[member]?[.urgent] != nil } }
-    /// The members whose every connection proved that they know the secret.
-    var provenMembers: Set<MemberID> {
-        state.withLock { state in Set(state.connected.keys.filter { state.connected[$0]?[.urgent] != nil && state.plain[$0] == nil }) }
-    }
     func lastHeard(_ member: MemberID) -> Int64? { state.withLock { $0.lastHeard[member] } }
 }

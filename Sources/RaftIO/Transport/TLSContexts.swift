@@ -5,11 +5,11 @@ import Secrecy
 struct TLSContexts: Sendable {
     /// One for each way to dial, the best one first.
     let clients: [TLSContext]
-    /// nil: no connection can prove anything.
-    let server: TLSContext?
-    private let keys: MemberKeys?
-    /// Files decide instead of a secret: then every connection is made with them.
-    let usesCertificates: Bool
+    /// The last way, with the API token.
+    private(set) var joiningClient: TLSContext?
+    let server: TLSContext
+    /// nil: certificates decide instead of a secret.
+    let keys: MemberKeys?
 
     /// Certificates of an authority, for both sides.
     init(_ files: TransportTLS) throws(BastionError) {
@@ -23,23 +23,24 @@ struct TLSContexts: Sendable {
                 .invalidConfiguration, "cannot use the TLS files of the peer connections",
                 detail: "certificate \"\(files.certificatePath)\", key \"\(files.keyPath)\": \(error)")
         }
-        (keys, usesCertificates) = (nil, true)
+        keys = nil
     }
 
     /// - Parameter mark: The same for the whole life of a transport.
-    init(_ keys: MemberKeys?, mark: [UInt8]) throws(BastionError) {
+    init(_ keys: MemberKeys, mark: [UInt8]) throws(BastionError) {
         do throws(TLSError) {
-            clients = try (keys?.all ?? []).map { key throws(TLSError) in try .client(KeyRing([key], mark: mark)) }
-            server = try keys.map { keys throws(TLSError) in try .server(KeyRing(keys.all, mark: mark)) }
+            clients = try keys.all.map { key throws(TLSError) in try .client(KeyRing([key], mark: mark)) }
+            server = try .server(KeyRing(keys.all + [keys.joining].compactMap(\.self), mark: mark))
+            if let key = keys.joining { joiningClient = try .client(KeyRing([key], mark: mark)) }
         } catch {
             throw BastionError(.internal, "TLS cannot be used with the cluster's secret", detail: "\(error)")
         }
-        (self.keys, usesCertificates) = (keys, false)
+        self.keys = keys
     }
 
-    /// Whether a new connection could not be protected better than one with this key; nil: it proved nothing.
-    func isBest(_ key: SharedKey?) -> Bool { usesCertificates || key == keys?.all.first }
+    /// Whether a new connection could not be protected better than one with this key.
+    func isBest(_ key: SharedKey?) -> Bool { key == keys?.all.first }
 
-    /// Whether what a connection proved still counts.
-    func isValid(_ key: SharedKey) -> Bool { usesCertificates || keys?.all.contains(key) == true }
+    /// Whether a connection with this key is a member's.
+    func admitsMember(_ key: SharedKey?) -> Bool { keys.map { keys in key.map(keys.all.contains) ?? false } ?? true }
 }

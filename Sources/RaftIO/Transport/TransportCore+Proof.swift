@@ -2,48 +2,40 @@ import ClusterModel
 import NIOCore
 import Secrecy
 
-/// Who has proven to know the secret, who is let in without it, and what changes when secrets do.
+/// What a connection without the cluster secret may do, and what changes when secrets do.
 extension TransportCore {
-    /// The first byte of somebody's connection arrived.
-    func welcome(_ connection: PeerConnection, isTLS: Bool, _ server: TLSContext?) -> TLSHandler? {
-        connection.isUndecided = false
-        if isTLS {
-            connection.tls = server.map { TLSHandler($0) }
-            if server == nil { connection.close(BastionError(.unavailable, "this node has no cluster secret")) }
-            return connection.tls
+    /// Limit: how long a failed handshake waits to be reported. The other side may be about to try its next key.
+    private static let nextKeyDelay: TimeAmount = .milliseconds(200)
+
+    /// RA22: the API token opens no lane. A member that dials one with it hands the cluster secret over, and dials again.
+    func rulingOfJoining(_ message: HandshakeMessage) -> Rejection? {
+        if let rejection = admission(of: message.hello, purpose: message.purpose) { return rejection }
+        guard PeerLane(message.purpose) != nil else { return nil }
+        guard let secret = message.secret, handlers.onSecret(message.hello, Secret(secret)) else {
+            return Rejection(code: .forbidden, message: "node \"\(handlers.hello().nodeName)\" has another cluster secret")
         }
-        connection.isStranger = !isWelcome(connection)
-        return nil
+        return Rejection(code: .unavailable, message: "node \"\(handlers.hello().nodeName)\" is storing the cluster secret")
     }
 
-    /// Whether a connection that proved nothing is taken as a member's.
-    private func isWelcome(_ connection: PeerConnection) -> Bool {
-        let rule = handlers.plain()
-        // The nodes of one machine may have a token each.
-        guard rule != .refused, !connection.isLocal else { return rule != .refused }
-        switch rule {
-        case .refused: return false
-        case .toJoin: return shared.tls()?.server == nil
-        case .fromMembers:
-            guard let host = connection.remoteHost else { return false }
-            return reached.values.contains(host) || links.values.contains { $0[.urgent]?.address.host == host }
-        }
-    }
+    func handedSecret() -> Secret? { shared.tls()?.keys?.handed }
 
-    func rulingOfStranger(_ purpose: PeerPurpose) -> Rejection? {
-        guard purpose != .probe else { return nil }
-        return Rejection(
-            code: .forbidden, message: "node \"\(handlers.hello().nodeName)\" requires authentication with the cluster secret")
+    func reportWrongKey(of connection: PeerConnection, failure: BastionError) {
+        let (host, address): (String, String) = (connection.remoteHost, connection.remoteAddress)
+        guard wrongKeys[host] == nil else { return }
+        wrongKeys[host] = loop.assumeIsolated().scheduleTask(in: Self.nextKeyDelay) { [weak self] in
+            self?.wrongKeys[host] = nil
+            self?.onEvent(.refused(from: address, failure))
+        }
     }
 
     static func otherSecret(at place: String) -> BastionError {
         BastionError(
             .forbidden, "authentication with the node at \(place) failed: the cluster secrets differ",
-            hint: "give all nodes of the cluster the same raft.secret_file, or the same api.auth_token")
+            hint: "give the node the members' API token, or their raft.secret_file if they have one")
     }
 
     /// Whether a new connection would prove no more than this one.
-    func isBest(_ connection: PeerConnection) -> Bool { shared.tls()?.isBest(connection.tls?.sharedKey) ?? true }
+    func isBest(_ connection: PeerConnection) -> Bool { shared.tls()?.isBest(connection.tls.sharedKey) ?? true }
 
     /// Replaces what can be replaced; what proved a secret that counts no more ends after a while in any case.
     func renewAll() {
@@ -52,13 +44,9 @@ extension TransportCore {
         loop.assumeIsolated().scheduleTask(in: .nanoseconds(settings.retirement.inNanoseconds)) { [weak self] in
             guard let self, let contexts = shared.tls() else { return }
             for connection in connections.values {
-                if let key = connection.tls?.sharedKey, !contexts.isValid(key) { connection.close() }
+                guard let key = connection.tls.sharedKey else { continue }
+                if !contexts.admitsMember(key), key != contexts.keys?.joining { connection.close() }
             }
         }
-    }
-
-    func closeRefusedPlain() {
-        guard handlers.plain() == .refused else { return }
-        for connection in connections.values where connection.tls == nil && !connection.isUndecided { connection.close() }
     }
 }

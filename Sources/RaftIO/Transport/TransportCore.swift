@@ -20,8 +20,8 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
     /// Connections that others opened, by lane: used when this node has none of its own (a new member knows nobody).
     private var accepted: [MemberID: [PeerLane: PeerConnection]] = [:]
     private(set) var connections: [ObjectIdentifier: PeerConnection] = [:]
-    /// Where members were found that are dialled, some of them by a name.
-    private(set) var reached: [MemberID: String] = [:]
+    /// By host: the failed handshakes that are about to be reported.
+    var wrongKeys: [String: Scheduled<Void>] = [:]
     private var losses: [MemberID: LossWatch] = [:]
     private var inboundCount = 0
     private var unknownCount = 0
@@ -48,7 +48,8 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
     // MARK: Connections
 
     func accept(_ channel: any Channel) throws {
-        guard !isStopped, inboundCount < settings.maxInboundConnections, unknownCount < settings.maxUnknownConnections
+        guard !isStopped, inboundCount < settings.maxInboundConnections, unknownCount < settings.maxUnknownConnections,
+            let contexts = shared.tls()
         else {
             shared.count { $0.refusedConnections += 1 }
             channel.close(promise: nil)
@@ -56,48 +57,44 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
         }
         inboundCount += 1
         unknownCount += 1
-        let contexts = shared.tls()
-        let connection = PeerConnection(role: .acceptor, gate: self, decoder: PeerFrameDecoder(), settings: settings)
-        if let contexts, contexts.usesCertificates {
-            connection.tls = contexts.server.map { TLSHandler($0) }
-            try add(connection, to: channel, behind: connection.tls)
-        } else {
-            connection.isUndecided = true
-            let opening = OpeningHandler { [unowned self, unowned connection] in welcome(connection, isTLS: $0, contexts?.server) }
-            try add(connection, to: channel, behind: opening)
-        }
+        try add(PeerConnection(role: .acceptor, tls: TLSHandler(contexts.server), gate: self, settings: settings), to: channel)
     }
 
-    /// Connects and shakes hands, in one way after the other until one leads to proof; `completion` is called once, on the loop.
+    /// Connects and shakes hands, with one key after the other; `completion` is called once, on the loop.
     func dial(
         host: String, port: Int, resolved: SocketAddress? = nil, purpose: PeerPurpose, expected: MemberID?,
         completion: @escaping (Result<PeerConnection, BastionError>) -> Void
     ) {
-        var ways = shared.tls()?.clients.map { Optional($0) } ?? []
-        if shared.tls()?.usesCertificates != true, ways.isEmpty || handlers.plain() != .refused { ways.append(nil) }
+        let contexts: TLSContexts? = shared.tls()
+        var ways: [Way] = contexts?.clients.map { ($0, false) } ?? []
+        // Safety: whoever has only the token gets no request that is meant for a member.
+        let mayJoin: Bool = PeerLane(purpose) == nil ? expected == nil : contexts?.keys?.handed != nil && handlers.mayHandSecret(host, port)
+        if mayJoin, let joining = contexts?.joiningClient { ways.append((joining, true)) }
         dial(ways[...], host: host, port: port, resolved: resolved, .dialler(purpose, expected: expected), completion)
     }
 
-    /// - Parameter ways: Not empty; nil is a connection without TLS.
+    private typealias Way = (context: TLSContext, isJoining: Bool)
+
     private func dial(
-        _ ways: ArraySlice<TLSContext?>, host: String, port: Int, resolved: SocketAddress?, _ role: PeerConnection.Role,
+        _ ways: ArraySlice<Way>, host: String, port: Int, resolved: SocketAddress?, _ role: PeerConnection.Role,
         _ completion: @escaping (Result<PeerConnection, BastionError>) -> Void
     ) {
-        let connection = PeerConnection(role: role, gate: self, decoder: PeerFrameDecoder(), settings: settings)
-        connection.tls = ways.first?.map { TLSHandler($0, host: host) }
+        guard let way = ways.first else { return completion(.failure(BastionError(.unavailable, "the daemon is starting"))) }
+        let connection = PeerConnection(role: role, tls: TLSHandler(way.context, host: host), gate: self, settings: settings)
+        connection.isJoining = way.isJoining
         let held = NIOLoopBound(connection, eventLoop: loop)
         let next = ways.dropFirst()
         let completion = NIOLoopBound(
             { [self] (result: Result<PeerConnection, BastionError>) in
                 // Who was heard has said why; who is silent would be silent again.
-                guard case .failure(let error) = result, !next.isEmpty, !isStopped, connection.wasReached, connection.tls?.sharedKey == nil,
+                guard case .failure(let error) = result, !next.isEmpty, !isStopped, connection.wasReached, connection.tls.sharedKey == nil,
                     error.code != .timeout
                 else { return completion(result) }
                 dial(next, host: host, port: port, resolved: resolved, role, completion)
             }, eventLoop: loop)
         let sockets = PeerSockets(loop: loop, settings: settings)
         sockets.dial(host: host, port: port, resolved: resolved) { [self] channel in
-            try add(held.value, to: channel, behind: held.value.tls)
+            try add(held.value, to: channel)
         }.assumeIsolated().whenComplete { [self] result in
             switch result {
             case .success: awaitOpen(held.value, completion.value)
@@ -126,13 +123,12 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
         }
     }
 
-    private func add(_ connection: PeerConnection, to channel: any Channel, behind first: (any ChannelHandler)?) throws {
+    private func add(_ connection: PeerConnection, to channel: any Channel) throws {
         connection.identity = ObjectIdentifier(channel)
         connections[ObjectIdentifier(channel)] = connection
         connection.onFrame = { [unowned self] in received($0, $1) }
         do {
-            if let first { try channel.pipeline.syncOperations.addHandler(first) }
-            try channel.pipeline.syncOperations.addHandlers([ByteToMessageHandler(connection.decoder), connection])
+            try channel.pipeline.syncOperations.addHandlers([connection.tls, ByteToMessageHandler(connection.decoder), connection])
         } catch {
             // The channel was closed meanwhile: the connection will never be told.
             closed(connection, wasOpen: false)
@@ -143,8 +139,8 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
     private func received(_ connection: PeerConnection, _ frame: PeerFrame) {
         guard let remote = connection.remote, let purpose = connection.purpose else { return }
         let now = rawNanoseconds()
-        shared.heard(remote.memberID, at: now, bytes: frame.payload.count)
-        if now - connection.lastNoted > TransportCore.noteInterval {
+        if !connection.isJoining { shared.heard(remote.memberID, at: now, bytes: frame.payload.count) }
+        if !connection.isJoining, now - connection.lastNoted > TransportCore.noteInterval {
             connection.lastNoted = now
             registry.heard(remote.daemonIncarnation, for: remote.memberID, now: now)
         }
@@ -165,20 +161,25 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
 
     func ownHello() -> PeerHello { handlers.hello() }
 
-    func refusal(of hello: PeerHello, purpose: PeerPurpose, over connection: PeerConnection) -> Rejection? {
-        let found = connection.isStranger ? rulingOfStranger(purpose) : ruling(hello, purpose)
-        if let found {
+    func refusal(of message: HandshakeMessage, over connection: PeerConnection) -> Rejection? {
+        wrongKeys.removeValue(forKey: connection.remoteHost)?.cancel()
+        connection.isJoining = shared.tls()?.admitsMember(connection.tls.sharedKey) != true
+        let found = connection.isJoining ? rulingOfJoining(message) : ruling(message.hello, message.purpose)
+        if let found, !connection.isJoining || found.code != .unavailable {
             shared.count { $0.refusedConnections += 1 }
-            onEvent(.refused(from: "\(hello.nodeName) at \(connection.remoteAddress)", found.error))
+            onEvent(.refused(from: "\(message.hello.nodeName) at \(connection.remoteAddress)", found.error))
         }
         return found
     }
 
-    private func ruling(_ hello: PeerHello, _ purpose: PeerPurpose) -> Rejection? {
+    func admission(of hello: PeerHello, purpose: PeerPurpose) -> Rejection? {
         if let rejection = handlers.hello().refusal(of: hello, purpose: purpose) { return rejection }
-        if case .reject(let code, let message) = handlers.admit(hello, purpose) {
-            return Rejection(code: code, message: message)
-        }
+        guard case .reject(let code, let message) = handlers.admit(hello, purpose) else { return nil }
+        return Rejection(code: code, message: message)
+    }
+
+    private func ruling(_ hello: PeerHello, _ purpose: PeerPurpose) -> Rejection? {
+        if let rejection = admission(of: hello, purpose: purpose) { return rejection }
         guard purpose != .probe else { return nil }
         let rivals = registry.rivals(of: hello.daemonIncarnation, for: hello.memberID, now: rawNanoseconds())
         for other in connections.values where other.remote?.memberID == hello.memberID {
@@ -197,10 +198,10 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
     func opened(_ connection: PeerConnection, _ hello: PeerHello, _ purpose: PeerPurpose) {
         let now = rawNanoseconds()
         if case .acceptor = connection.role { unknownCount -= 1 }
-        guard purpose != .probe else { return }
+        guard purpose != .probe, !connection.isJoining else { return }
         registry.opened(hello.daemonIncarnation, for: hello.memberID, now: now)
         guard let lane = PeerLane(purpose) else { return }
-        shared.setConnected(hello.memberID, lane, isPlain: connection.tls == nil, by: 1)
+        shared.setConnected(hello.memberID, lane, by: 1)
         shared.heard(hello.memberID, at: now, bytes: 0)
         if case .acceptor = connection.role {
             accepted[hello.memberID, default: [:]][lane] = connection
@@ -212,8 +213,6 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
                 if canRenew { link.renew() }
             }
             drain(hello.memberID)
-        } else {
-            reached[hello.memberID] = connection.remoteHost
         }
         onEvent(.connected(hello.memberID, lane))
     }
@@ -227,9 +226,9 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
         requests.closed(connection)
         if case .acceptor = connection.role, connection.purpose == nil, let failure = connection.failure, failure.code == .forbidden {
             shared.count { $0.refusedConnections += 1 }
-            onEvent(.refused(from: connection.remoteAddress, failure))
+            reportWrongKey(of: connection, failure: failure)
         }
-        guard wasOpen, let remote = connection.remote, let purpose = connection.purpose, purpose != .probe else {
+        guard wasOpen, let remote = connection.remote, let purpose = connection.purpose, purpose != .probe, !connection.isJoining else {
             return
         }
         registry.closed(remote.daemonIncarnation, for: remote.memberID, byRefusal: connection.wasRefused)
@@ -240,7 +239,7 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
                 if case .acceptor = $0.role { $0.isOpen && $0.purpose == purpose && $0.remote?.memberID == remote.memberID } else { false }
             }
         }
-        shared.setConnected(remote.memberID, lane, isPlain: connection.tls == nil, by: -1)
+        shared.setConnected(remote.memberID, lane, by: -1)
         onEvent(.disconnected(remote.memberID, lane))
     }
 
@@ -297,7 +296,7 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
         for address in addresses where address.memberID != own { wanted[address.memberID] = address }
         for (member, lanes) in links where wanted[member] != lanes[.urgent]?.address {
             lanes.values.forEach { $0.stop() }
-            (links[member], reached[member]) = (nil, nil)
+            links[member] = nil
         }
         for (member, address) in wanted.sorted(by: { $0.key < $1.key }) where links[member] == nil {
             var lanes: [PeerLane: LaneLink] = [:]
@@ -324,6 +323,7 @@ final class TransportCore: @unchecked Sendable, ConnectionGate {
         isStopped = true
         for lanes in links.values { lanes.values.forEach { $0.stop() } }
         links = [:]
+        for report in wrongKeys.values { report.cancel() }
         for connection in connections.values { connection.close() }
     }
 

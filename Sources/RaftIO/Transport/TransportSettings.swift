@@ -7,7 +7,7 @@ package struct TransportSettings: Sendable {
     /// 0: any free port, see `PeerTransport.boundPorts`.
     package var port: Int
     package var tls: TransportTLS?
-    /// What connections prove where there are no TLS files; nil: they are plain.
+    /// What connections prove where there are no TLS files; nil: a key that nobody shares.
     package var keys: MemberKeys?
     package var connectTimeout: Duration = .seconds(2)
     package var handshakeTimeout: Duration = .seconds(3)
