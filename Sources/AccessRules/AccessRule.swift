@@ -36,8 +36,13 @@ package struct AccessRule: Sendable, Hashable, Codable, CustomStringConvertible 
     /// Client certificates and GSSAPI work only from end to end.
     var needsOwnConnection: Bool { needsClientCertificate || usesGSS }
 
-    /// `ident` asks the machine that the connection comes from, which for a proxied client is a member.
-    package var isPasswordless: Bool { strength == .trust || (method == "ident" && !needsClientCertificate) }
+    /// A copy of a `trust` rule that admits only whoever shows a node's certificate.
+    package var isCertifiedTrust: Bool { origin == .proxy && method == "trust" && options == [ProxyTrust.option] }
+
+    /// A copy of a `trust` rule that the proxy can use only over TLS, also for a client without it.
+    package var isTrustOverTLS: Bool {
+        isCertifiedTrust || (origin == .proxy && strength == .trust && scope.kind == .hostssl)
+    }
 
     var strength: Strength { method != "reject" && needsClientCertificate ? .external : strengthOfMethod }
 

@@ -2,13 +2,15 @@ import ClusterModel
 
 /// What the meaning of `pg_hba.conf` and `pg_ident.conf` depends on besides their text. The shell supplies it.
 package struct AuthContext: Sendable {
-    /// Regular expressions for databases and roles, and include directives, exist from 16 on.
+    /// The default accepts whatever any supported version does.
     package var major: Int = 18
     package var interfaces: [InterfaceAddress] = InterfaceAddress.loopback
     /// The text of a file; nil if it does not exist or cannot be read.
     package var read: @Sendable (_ path: String) -> String? = { _ in nil }
     /// The names of the files in a directory; nil if it cannot be read.
     package var list: @Sendable (_ directory: String) -> [String]? = { _ in nil }
+
+    var version: PostgresVersion { PostgresVersion(major: major) }
 
     package init() {}
 }
@@ -39,7 +41,11 @@ package struct AuthFile: Sendable {
         var outerLine: Int
         var fields: [[Token]]
 
-        func problem(_ text: String) -> BastionError { AuthFile.problem(text, path: path, line: line) }
+        func problem(_ text: String) -> BastionError {
+            let hasNoBreakSpace: Bool = fields.joined().contains { !$0.isQuoted && $0.text.unicodeScalars.contains("\u{A0}") }
+            let cause: String = hasNoBreakSpace ? "; the line has a no-break space (U+00A0), which does not separate fields" : ""
+            return AuthFile.problem(text + cause, path: path, line: line)
+        }
     }
 
     /// PostgreSQL's own limit.
@@ -147,7 +153,7 @@ package struct AuthFile: Sendable {
     }
 
     private mutating func expand(_ record: Record, depth: Int) throws(BastionError) -> [Record] {
-        guard context.major >= 16, record.fields.count == 2 else { return [record] }
+        guard context.version.hasExtendedAccessRules, record.fields.count == 2 else { return [record] }
         let name: String = record.fields[1][0].text
         switch record.fields[0][0].text {
         case "include": return try include(name, from: record, depth: depth)

@@ -75,7 +75,7 @@ package struct HBAParser {
     }
 
     private func name(_ token: AuthFile.Token) -> RuleName {
-        guard context.major >= 16, token.text.unicodeScalars.first == "/" else { return .literal(token.text) }
+        guard context.version.hasExtendedAccessRules, token.text.unicodeScalars.first == "/" else { return .literal(token.text) }
         return .pattern(NamePattern(String(token.text.unicodeScalars.dropFirst())))
     }
 
@@ -106,7 +106,7 @@ package struct HBAParser {
 
     private mutating func method(for kind: RuleScope.Kind) throws(BastionError) -> String {
         let method: String = try single("authentication method").text
-        guard HBAParser.methods[method] != nil, method != "oauth" || context.major >= 18 else {
+        guard HBAParser.methods[method] != nil, !context.version.missingLoginMethods.contains(method) else {
             throw record.problem("invalid authentication method \"\(shown(method))\"")
         }
         if method == "gss", kind == .local { throw record.problem("gssapi authentication is not supported on local sockets") }

@@ -85,7 +85,7 @@ package struct RoleCredentials: Sendable, Hashable, Codable {
     }
 }
 
-/// A client that a proxy refused, or would refuse if the cluster enforced its access rules.
+/// A client that a proxy refused.
 package struct AccessRefusal: Sendable, Hashable, Codable {
     package var address: String
     package var user: String
@@ -93,14 +93,14 @@ package struct AccessRefusal: Sendable, Hashable, Codable {
     /// Whose rules decided.
     package var server: NodeName
     package var reason: String
-    package var isEnforced: Bool
+    /// 1.2.0 decodes it.
+    package var isEnforced: Bool = true
 
-    package init(address: String, user: String, database: String, server: NodeName, reason: String, isEnforced: Bool) {
+    package init(address: String, user: String, database: String, server: NodeName, reason: String) {
         self.address = address
         self.user = user
         self.database = database
         self.server = server
         self.reason = reason
-        self.isEnforced = isEnforced
     }
 }

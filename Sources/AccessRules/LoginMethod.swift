@@ -27,7 +27,10 @@ package enum LoginMethod: Equatable {
 
 extension AccessRule {
     /// Whether a client of this rule has authenticated when the server has admitted the proxy by `serverRule`.
-    package func isSatisfied(through serverRule: AccessRule) -> Bool { isSatisfied(by: LoginMethod(serverRule), serverRule: serverRule) }
+    package func isSatisfied(through serverRule: AccessRule) -> Bool {
+        let used: LoginMethod = serverRule.isCertifiedTrust ? .trust : LoginMethod(serverRule)
+        return LoginMethod(self) == .trust ? used == .trust : isSatisfied(by: used, serverRule: serverRule)
+    }
 
     /// The same for the method that the server has actually used, whose rule may be unknown.
     package func isSatisfied(by used: LoginMethod, serverRule: AccessRule?) -> Bool {

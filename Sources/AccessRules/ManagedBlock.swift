@@ -3,9 +3,26 @@ package enum ManagedBlock {
     package static let begin: String = "# pgbastion: begin (written by pgbastion, changes are overwritten)"
     package static let end: String = "# pgbastion: end"
     /// The lines between this one and `end` come from `StandInRules` and `ProxyRules`.
-    package static let proxyHeading: String = "# pgbastion: for the proxies, which apply the rules below to the client's own address"
+    static let proxyHeading: String = "# pgbastion: for the proxies, which apply the rules below to the client's own address"
     /// Followed by `AccessText.mark` of the cluster's rules that were last written below the block.
     package static let markPrefix: String = "# pgbastion: rules version "
+
+    /// Tells such lines from those of `ProxyTrust.byAddress`.
+    private static let trustNote: String = "# pgbastion: `trust` without a certificate only repeats what the rules below allow"
+
+    /// Whether the file's block has lines of `ProxyTrust.byAddress`.
+    package static func trustsByAddress(in text: String) -> Bool {
+        proxyLines(of: text).contains(where: isTrust) && !proxyLines(of: text).contains(trustNote)
+    }
+
+    /// Whether the file's block has lines of `ProxyTrust.certified`.
+    package static func trustsByCertificate(in text: String) -> Bool {
+        proxyLines(of: text).contains { $0.hasSuffix(" trust " + ProxyTrust.option) }
+    }
+
+    private static func proxyLines(of text: String) -> ArraySlice<String> { lines(of: block(of: text)).drop { $0 != proxyHeading } }
+
+    private static func isTrust(line: String) -> Bool { line.hasSuffix(" trust") }
 
     package static func mark(in text: String) -> String? {
         lines(of: block(of: text)).first { $0.hasPrefix(markPrefix) }.map { String($0.dropFirst(markPrefix.count)) }
@@ -31,9 +48,12 @@ package enum ManagedBlock {
 
     /// The end of the block, which depends on the operator's rules.
     ///
-    /// - Parameter proxies: The members' addresses; none if the cluster does not enforce its rules.
-    package static func derivedLines(for rules: [AccessRule], replicationUser: String, rewindUser: String, proxies: [String]) -> [String] {
-        let proxied: [String] = proxies.isEmpty ? [] : StandInRules(rules: rules).lines + ProxyRules.lines(for: rules, members: proxies)
+    /// - Parameter proxies: The members' addresses.
+    package static func derivedLines(
+        for rules: [AccessRule], replicationUser: String, rewindUser: String, proxies: [String], trust: ProxyTrust
+    ) -> [String] {
+        var proxied: [String] = StandInRules(rules: rules).lines + ProxyRules.lines(for: rules, members: proxies, trust: trust)
+        if trust != .byAddress, proxied.contains(where: isTrust) { proxied.insert(trustNote, at: 0) }
         // Safety: the service roles are decided first, so they never get a proxy's `trust`.
         return ServiceRoleRules.lines(for: rules, replicationUser: replicationUser, rewindUser: rewindUser)
             + (proxied.isEmpty ? [] : [proxyHeading] + proxied)

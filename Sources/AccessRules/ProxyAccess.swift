@@ -3,7 +3,7 @@ import ClusterModel
 /// PX11: the one decision on a login to one server through one proxy. The proxy acts on it; `hba test`, `hba set` and `doctor` show it.
 package struct ProxyAccess {
     package enum Decision: Equatable {
-        /// `serverRule` is what the server will apply to the proxy's address, if that is known and matters.
+        /// `serverRule` is what the server will apply to the proxy's address, if that is known.
         case admitted(rule: AccessRule, serverRule: AccessRule?)
         /// The proxy admits the client, but the server will not admit the proxy in a way that serves it.
         case refusedByServer(rule: AccessRule, serverRule: AccessRule?, message: String)
@@ -57,15 +57,22 @@ package struct ProxyAccess {
         "cannot apply pg_hba.conf to host \"\(client)\" while TLS passes through the proxy"
     }
 
-    /// For a client that connects to the server's own port.
-    package func decideDirect(_ attempt: LoginAttempt) -> Decision { decide(attempt) { rule, _ in .admitted(rule: rule, serverRule: nil) } }
-
     /// For a session that the proxy reads.
     package func decideInspected(_ attempt: LoginAttempt) -> Decision {
         decide(attempt) { rule, attempt in
             guard LoginMethod(rule) != .impossible else { return .refused(LoginMethod.unsupported(method: rule.method)) }
-            guard LoginMethod(rule) != .trust, let proxyAddress else { return .admitted(rule: rule, serverRule: nil) }
-            return askServer(attempt, from: proxyAddress, rule: rule, accepts: rule.isSatisfied)
+            guard let proxyAddress else { return .admitted(rule: rule, serverRule: nil) }
+            if !attempt.isEncrypted, server.trustsProxiesOverTLS {
+                var encrypted: LoginAttempt = attempt
+                encrypted.isEncrypted = true
+                let decision: Decision = askServer(encrypted, from: proxyAddress, rule: rule) {
+                    $0.isTrustOverTLS && rule.isSatisfied(through: $0)
+                }
+                guard case .refusedByServer = decision else { return decision }
+            }
+            let decision: Decision = askServer(attempt, from: proxyAddress, rule: rule, accepts: rule.isSatisfied)
+            guard LoginMethod(rule) == .trust, case .refusedByServer(_, let serverRule, _) = decision else { return decision }
+            return .refusedByServer(rule: rule, serverRule: serverRule, message: ProxyTrust.refusal)
         }
     }
 

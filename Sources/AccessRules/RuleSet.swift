@@ -39,6 +39,8 @@ struct RuleSet: Sendable, Sequence {
         words[index - span.lowerBound] |= 1 << UInt64(position % 64)
     }
 
+    func contains(_ position: Int) -> Bool { word(at: position / 64) & (1 << UInt64(position % 64)) != 0 }
+
     mutating func formUnion(_ other: RuleSet) {
         extend(to: other.span)
         for index in other.span { words[index - span.lowerBound] |= other.word(at: index) }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Digests
 
 /// Whether a server offers TLS, and with whose certificate.
 package enum ServerTLS: String, Sendable, Hashable, Codable { case off, clusterCertificate, customCertificate }
@@ -40,6 +41,11 @@ package struct ServerAccess: Sendable, Hashable, Codable {
     package var tlsLimits: TLSLimits?
     /// Set if `needsPassThrough`.
     package var tunnel: TunnelEntrance?
+    /// nil if there are none.
+    package var slotReaders: [SlotReaders]?
+    /// `pin(ofCertificate:)` of the operator's certificate and of the one before, which stays in use if a reload fails. nil for the
+    /// node's own certificate, and from older versions.
+    package var pins: [String]?
 
     package init(rules: [AccessRule], tls: ServerTLS) {
         self.tls = tls
@@ -50,7 +56,7 @@ package struct ServerAccess: Sendable, Hashable, Codable {
             }
             return rule
         }
-        needsPassThrough = self.rules.contains(where: \.needsOwnConnection)
+        needsPassThrough = self.rules.contains { $0.origin == .operator && $0.needsOwnConnection }
     }
 
     /// A file without includes, on a machine that has only loopback addresses.
@@ -67,11 +73,14 @@ package struct ServerAccess: Sendable, Hashable, Codable {
     /// The rule behind `verdict(for:)`, also if it rejects; nil if no rule matches.
     package func decidingRule(for attempt: LoginAttempt) -> AccessRule? { decision(for: attempt, withProxyRules: false).rule }
 
-    /// The operator's `trust` and `ident` rules that match one of these addresses or host names.
-    package func passwordlessRules(matching members: [String]) -> [AccessRule] {
-        rules.filter { rule in
-            rule.origin == .operator && rule.isPasswordless && members.contains { rule.address.contains(RuleAddress(member: $0)) }
-        }
+    var trustsProxiesOverTLS: Bool { tls != .off && rules.contains(where: \.isTrustOverTLS) }
+
+    /// Identifies the first certificate of a PEM text; nil if it has none.
+    package static func pin(ofCertificate pem: String) -> String? {
+        let lines: [Substring] = pem.split(whereSeparator: \.isNewline)
+        let body: String = lines.drop { !$0.hasPrefix("-----BEGIN CERTIFICATE-----") }.dropFirst().prefix { !$0.hasPrefix("-----") }
+            .joined()
+        return body.isEmpty ? nil : SHA256.hex(body.filter { !$0.isWhitespace })
     }
 
     private func decision(for attempt: LoginAttempt, withProxyRules: Bool) -> (verdict: AccessVerdict, rule: AccessRule?) {

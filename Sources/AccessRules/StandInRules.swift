@@ -40,8 +40,8 @@ struct StandInRules {
             let address: RuleAddress = .network(IPNetwork(host: standIn))
             let copies: [AccessRule] = rules.filter { $0.address.contains(.network(network)) }.map { rule in
                 var copy: AccessRule = rule.moved(to: address)
-                // `ident` would identify the proxy's own account.
-                if copy.method == "ident" { (copy.method, copy.options) = ("reject", []) }
+                // `ident` would identify the proxy's own account, and every local account can connect from a stand-in address.
+                if copy.method == "ident" || copy.strength == .trust { (copy.method, copy.options) = ("reject", []) }
                 return copy
             }
             return copies.map(\.written) + ["host all,replication all \(address.written) reject"]

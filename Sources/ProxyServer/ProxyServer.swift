@@ -24,8 +24,8 @@ final class ProxyServer: Sendable {
     ) {
         board = RouteBoard(settings: settings)
         let surroundings = SessionSurroundings(
-            board: board, roles: RoleDirectory(source: roles), resolver: Resolver(), slots: SlotQueue(source: slots), commits: commits,
-            deadline: deadline, suspensionTimeout: suspensionTimeout, observer: observer)
+            board: board, roles: RoleDirectory(source: roles, board: board), resolver: Resolver(), slots: SlotQueue(source: slots),
+            commits: commits, deadline: deadline, suspensionTimeout: suspensionTimeout, observer: observer)
         loops = (0..<settings.threads).map { _ in LoopSessions(surroundings: surroundings) }
     }
 
@@ -136,7 +136,7 @@ final class ProxyServer: Sendable {
         return ProxyActivity(active: counts.active, sessions: board.sessions, clients: clients, epoch: counts.epoch)
     }
 
-    /// - Parameter then: Called on another thread, after 2 s at most.
+    /// - Parameter then: Called on another thread, after `question.timeout` at most.
     func tally(_ question: SessionTally.Question, then: @escaping @Sendable (SessionTally) -> Void) {
         DetachedThread.start { [self] in
             let parts: [SessionTally] = gather { host, done in

@@ -9,6 +9,8 @@ package struct ProxySettings: Sendable, Codable, Hashable {
         package var identity: TLSContext.Identity
         /// The CAs that sign the certificates which nodes make for themselves.
         package var clusterAuthorities: String
+        /// The node's own certificate, for servers that trust only the proxies.
+        package var nodeIdentity: TLSContext.Identity?
 
         package init(identity: TLSContext.Identity, clusterAuthorities: String) {
             self.identity = identity

@@ -14,8 +14,6 @@ final class RouteBoard: Sendable {
         /// The session is one to the primary: it ends with `epoch` (PX1).
         var asPrimary: Bool
         var epoch: FencingToken
-        /// PX11.
-        var enforcesAccess: Bool
     }
 
     enum Route: Sendable {
@@ -44,8 +42,6 @@ final class RouteBoard: Sendable {
         var listeners: [Listener] = []
         /// PX16: no daemon keeps the table current.
         var isSuspended = false
-        /// The loops whose sessions have reached the switchover's present stage.
-        var reached: (stage: SwitchoverStage, loops: Set<ObjectIdentifier>)?
         /// Cancel keys of moved sessions: what the client has, and what its present server has.
         var movedKeys: [[UInt8]: [UInt8]] = [:]
         /// By the client's cancel key: the loops of the sessions whose statements the proxy may be holding back.
@@ -65,12 +61,14 @@ final class RouteBoard: Sendable {
     /// Limit: how long new sessions wait for a daemon that restarts (PX16).
     static let restartHoldLimit: Duration = .seconds(10)
 
+    let stages: LoopStages
+
+    let consumers: ConsumerRouting = ConsumerRouting()
     private let state: Mutex<State>
-    private let loopCount: Int
     private let tables = Atomic(0)
 
     init(settings: ProxySettings) {
-        loopCount = settings.threads
+        stages = LoopStages(loopCount: settings.threads)
         state = Mutex(State(policy: SessionPolicy(settings: settings, tls: nil, servers: [:])))
     }
 
@@ -78,7 +76,7 @@ final class RouteBoard: Sendable {
     var revision: Int { tables.load(ordering: .acquiring) }
 
     var statistics: ProxyStatistics { state.withLock { $0.statistics } }
-    var enforcesAccess: Bool { state.withLock { $0.table.enforcesAccess } }
+    var lacksLeader: Bool { state.withLock { $0.table.lacksLeader == true } }
 
     func encryption(for client: IPHost) -> ClientEncryption {
         let (policy, table): (SessionPolicy, RoutingTable) = state.withLock { ($0.policy, $0.table) }
@@ -101,7 +99,10 @@ final class RouteBoard: Sendable {
     func suspend() { state.withLock { $0.isSuspended = true } }
 
     /// The next daemon has not heard which stage the sessions have reached.
-    func resume() { state.withLock { ($0.isSuspended, $0.reached) = (false, nil) } }
+    func resume() {
+        stages.forget()
+        state.withLock { $0.isSuspended = false }
+    }
 
     /// A restored cluster may count its tokens anew.
     func lowerEpoch(to epoch: FencingToken) { if epoch > .never { state.withLock { $0.table.epoch = min($0.table.epoch, epoch) } } }
@@ -212,14 +213,7 @@ final class RouteBoard: Sendable {
         state.withLock { state in state.table.drainingOperation.map { SwitchoverStage(id: $0, isDrained: state.isHolding) } }
     }
 
-    /// - Returns: Whether `loop` was the last to reach the stage.
-    func noteReached(_ stage: SwitchoverStage, by loop: ObjectIdentifier) -> Bool {
-        state.withLock { state in
-            guard state.table.drainingOperation == stage.id, state.isHolding == stage.isDrained else { return false }
-            if state.reached?.stage != stage { state.reached = (stage, []) }
-            return state.reached?.loops.insert(loop).inserted == true && state.reached?.loops.count == loopCount
-        }
-    }
+    var isInLastStepBeforeHold: Bool { state.withLock { $0.table.switchover?.releasesIdleSessions == true } }
 
     func currentCancelKey(for key: [UInt8]) -> [UInt8] { state.withLock { $0.movedKeys[key] } ?? key }
     func setCurrentCancelKey(_ current: [UInt8]?, for key: [UInt8]) { state.withLock { $0.movedKeys[key] = current } }
@@ -323,7 +317,7 @@ extension RouteBoard.State {
     var isHolding: Bool { table.primary == nil && table.withoutPrimary == .hold }
 
     /// PX11: no session is admitted by rules that are not known.
-    func knowsRules(of node: NodeName) -> Bool { !table.enforcesAccess || policy.servers[node] != nil }
+    func knowsRules(of node: NodeName) -> Bool { policy.servers[node] != nil }
 
     private func isOpen(_ node: NodeName) -> Bool {
         table.cut[node] == nil && table.drained[node] == nil
@@ -331,7 +325,7 @@ extension RouteBoard.State {
 
     private mutating func take(_ backend: RouteBoard.Backend, port: PortType, asPrimary: Bool) -> RouteBoard.Target {
         counts[.init(backend: backend, port: port), default: 0] += 1
-        return RouteBoard.Target(backend: backend, asPrimary: asPrimary, epoch: table.epoch, enforcesAccess: table.enforcesAccess)
+        return RouteBoard.Target(backend: backend, asPrimary: asPrimary, epoch: table.epoch)
     }
 
     func fate(_ target: RouteBoard.Target) -> RouteBoard.Fate {

@@ -15,6 +15,8 @@ final class SessionPolicy: Sendable {
     /// nil without a usable certificate.
     let tls: ProxyTLS?
     let servers: [NodeName: ServerAccess]
+    /// PX19: of all servers, because one that has just started or been promoted has not looked yet.
+    let slotReaders: [SlotReaders]
     /// Whose rules need client certificates or GSSAPI.
     private let passThroughServers: [NodeName: ServerAccess]
     /// PX13: with each server's versions and ciphers. A server whose limits could not be applied has none.
@@ -24,6 +26,7 @@ final class SessionPolicy: Sendable {
         self.settings = settings
         self.tls = tls
         self.servers = servers
+        slotReaders = servers.values.flatMap { $0.slotReaders ?? [] }
         passThroughServers = servers.filter(\.value.needsPassThrough)
         contexts = servers.compactMapValues { tls?.towardsClients(within: $0.tlsLimits) }
     }
@@ -31,15 +34,12 @@ final class SessionPolicy: Sendable {
     func encryption(for client: IPHost, under table: RoutingTable) -> ClientEncryption {
         // As for a direct connection. The session would be unencrypted behind the proxy.
         if let primary = table.primary, servers[primary.node]?.tls == .off { return .decline }
-        let terminates: Bool =
-            settings.tlsMode == .terminate || (settings.tlsMode == .auto && table.enforcesAccess && !passesThrough(client, under: table))
-        if terminates {
-            // The session's server is not chosen yet; `allows` has the last word.
-            let likely: NodeName? = table.primary?.node ?? table.switchover?.target.node ?? table.replicas.first?.node
-            return (likely.flatMap { contexts[$0] } ?? tls?.towardsClients).map { .terminate($0) } ?? .decline
+        guard settings.tlsMode == .terminate || (settings.tlsMode == .auto && !passesThrough(client, under: table)) else {
+            return .passThrough
         }
-        // An upgraded cluster whose servers have only the generated certificate has never offered TLS to clients.
-        return table.isPlain && settings.tlsMode == .auto && !table.enforcesAccess ? .decline : .passThrough
+        // The session's server is not chosen yet; `allows` has the last word.
+        let likely: NodeName? = table.primary?.node ?? table.switchover?.target.node ?? table.replicas.first?.node
+        return (likely.flatMap { contexts[$0] } ?? tls?.towardsClients).map { .terminate($0) } ?? .decline
     }
 
     /// The rules of a removed node stay known, so only the servers in rotation count while there is a primary.
@@ -56,9 +56,12 @@ final class SessionPolicy: Sendable {
         return contexts[node].map(client.isAllowed) ?? false
     }
 
-    /// Whether a server that has not proven itself by SCRAM may be believed. An operator's own certificate cannot be verified.
+    /// Whether a server that has not proven itself by SCRAM may be believed. An operator's own certificate must be one that the server's
+    /// node has published.
     func trusts(_ server: Connection?, as node: NodeName) -> Bool {
-        guard let session = server?.tls, servers[node]?.tls == .clusterCertificate else { return true }
-        return tls?.isSignedByCluster(session) ?? false
+        guard let session = server?.tls, let access = servers[node] else { return true }
+        if access.tls == .clusterCertificate { return tls?.isSignedByCluster(session) ?? false }
+        guard let pins = access.pins else { return true }
+        return session.peerCertificate.flatMap { ServerAccess.pin(ofCertificate: $0.pem) }.map(pins.contains) ?? false
     }
 }

@@ -47,7 +47,7 @@ struct IndexTests {
         let numbers = 0..<20_000
         let rules = try parse(numbers.map { "host db\($0) user\($0) 10.\($0 / 250).\($0 % 250).0/24 scram-sha-256\n" }.joined())
         let expected = numbers.map { "host \"db\($0)\" \"user\($0)\" 192.168.0.1/32 scram-sha-256" }
-        let isAsExpected = ProxyRules.lines(for: rules, members: ["192.168.0.1"]) == expected
+        let isAsExpected = ProxyRules.lines(for: rules, members: ["192.168.0.1"], trust: .certified) == expected
         #expect(isAsExpected)
     }
 }

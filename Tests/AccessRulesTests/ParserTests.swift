@@ -16,6 +16,32 @@ import Testing
         return try HBAParser.rules(text: text, path: "/etc/pg_hba.conf", context: context).map(\.written)
     }
 
+    @Test func `a repeated line is no difference, also beside a node that reports one digest`() {
+        func facts(_ hba: [String], isOld: Bool = false) -> AccessFacts {
+            let lines = RuleLines(hba: hba, ident: [])
+            var facts = AccessFacts(rulesDigest: lines.digest)
+            if !isOld { facts.distinctRulesDigest = lines.withoutDuplicates.digest }
+            return facts
+        }
+        let repeated: AccessFacts = facts(["a", "b", "a"])
+        for same in [facts(["a", "b"]), facts(["a", "b", "b"]), facts(["a", "b"], isOld: true), facts(["a", "b", "a"], isOld: true)] {
+            #expect(!repeated.hasOtherRules(than: same) && !same.hasOtherRules(than: repeated))
+        }
+        for other in [facts(["b", "a"]), facts(["a"]), facts(["b", "a"], isOld: true)] { #expect(repeated.hasOtherRules(than: other)) }
+    }
+
+    @Test func `a no-break space is named`() {
+        let error = #expect(throws: BastionError.self) { try written("host\u{A0}all all all md5") }
+        #expect(error?.message.contains("no-break space") == true)
+    }
+
+    @Test func `RADIUS ends with version 18`() throws {
+        let rule: String = "host all all all radius radiusservers=a radiussecrets=b"
+        #expect(try written(rule, major: 18).count == 1)
+        let error = #expect(throws: BastionError.self) { try written(rule, major: 19) }
+        #expect(error?.message.contains("invalid authentication method") == true)
+    }
+
     @Test(arguments: [
         ("\u{FEFF}host all all all md5\r\n", "host all all all md5"),
         ("host \"all\" a\"b c\"d,  +g all trust # x", #"host "all" "ab cd",+"g" all trust"#),

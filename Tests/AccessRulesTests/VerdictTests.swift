@@ -16,11 +16,11 @@ import Testing
 
         """
 
-    /// The file as a node of an enforcing cluster writes it, without the members' lines for the service roles.
-    private func server(_ text: String, member: String = Self.member) throws -> ServerAccess {
+    /// The file as a node writes it, without the members' lines for the service roles.
+    private func server(_ text: String, member: String = Self.member, trust: ProxyTrust = .certified) throws -> ServerAccess {
         let block: [String] = ManagedBlock.derivedLines(
             for: try HBAParser.rules(text: text, path: "", context: AuthContext()), replicationUser: "replicator", rewindUser: "rewind",
-            proxies: [member])
+            proxies: [member], trust: trust)
         return try ServerAccess(text: ManagedBlock.text(block: block, operatorText: text), tls: .clusterCertificate)
     }
 
@@ -102,7 +102,44 @@ import Testing
             rule(of: access.serverVerdict(for: try attempt($0, from: Self.member)))?.method
         }
         #expect(methods == ["scram-sha-256", nil, "trust", nil, nil])
-        #expect(access.passwordlessRules(matching: [Self.member]).isEmpty && access.passwordlessRules(matching: ["10.0.9.1"]).count == 1)
+    }
+
+    @Test func `trust for another network needs a node's certificate, or else the rule is named`() throws {
+        let rules: String = "host shop shop 10.0.9.0/24 trust\nhost all all 10.0.8.0/24 md5\n"
+        func refusals(_ access: ServerAccess) -> [String] {
+            RuleSurvey(access: ProxyAccess(server: access, proxyAddress: IPHost(Self.member)), mode: .auto).effects.refusals
+        }
+        func asked(_ access: ServerAccess) throws -> AccessRule? {
+            rule(of: access.serverVerdict(for: try attempt("shop", from: Self.member)))
+        }
+        let certified: ServerAccess = try server(rules)
+        #expect(try asked(certified)?.written == #"hostssl "shop" "shop" 10.0.1.2/32 trust clientcert=verify-ca"#)
+        #expect(refusals(certified).isEmpty && !certified.needsPassThrough)
+        let unavailable: ServerAccess = try server(rules, trust: .unavailable)
+        #expect(try asked(unavailable)?.method == "md5" && refusals(unavailable).map { $0.contains("members' addresses") } == [true])
+        #expect(refusals(try server(rules + "host shop shop 10.0.1.0/24 trust", trust: .unavailable)).isEmpty)
+        #expect(try asked(try server(rules, trust: .byAddress))?.strength == .trust)
+    }
+
+    @Test(arguments: [ProxyTrust.certified, .unavailable, .byAddress])
+    func `a block shows whether it trusts by address, and a stand-in address is never trusted`(trust: ProxyTrust) throws {
+        let text: String = "host a a 10.0.9.0/24 trust\nhost b b 10.0.1.0/24 trust\nhostssl all all 10.0.9.0/24 cert\n"
+        let block: [String] = ManagedBlock.derivedLines(
+            for: try HBAParser.rules(text: text, path: "", context: AuthContext()), replicationUser: "r", rewindUser: "w",
+            proxies: [Self.member], trust: trust)
+        let file: String = ManagedBlock.text(block: block, operatorText: text)
+        #expect(ManagedBlock.trustsByAddress(in: file) == (trust == .byAddress))
+        #expect(ManagedBlock.trustsByCertificate(in: file) == (trust == .certified))
+        let standIns: [String] = block.filter { $0.contains(" 127.183.") }
+        #expect(!standIns.isEmpty && !standIns.contains { $0.contains("trust") })
+    }
+
+    @Test func `a certificate has the same pin however its file is laid out`() {
+        func pin(_ body: String) -> String? {
+            ServerAccess.pin(ofCertificate: "subject\n-----BEGIN CERTIFICATE-----\n\(body)\n-----END CERTIFICATE-----\nmore")
+        }
+        #expect(pin("abcd") != nil && pin("abcd") == pin("ab\r\ncd") && pin("abcd") != pin("abce"))
+        #expect(ServerAccess.pin(ofCertificate: "abcd") == nil)
     }
 
     @Test func `a member on loopback logs in for clients at other loopback addresses`() throws {
@@ -114,7 +151,7 @@ import Testing
     @Test func `copies for samehost leave the operator's rules for loopback in force`() throws {
         let rules: String = "host all eve all reject\nhost all all 127.0.0.1/32 trust\nhost all all 10.0.9.0/24 md5"
         let lines: [String] = ProxyRules.lines(
-            for: try HBAParser.rules(text: rules, path: "", context: AuthContext()), members: ["samehost"])
+            for: try HBAParser.rules(text: rules, path: "", context: AuthContext()), members: ["samehost"], trust: .certified)
         let ends: [String] = lines.map { $0.split(separator: " ").suffix(2).joined(separator: " ") }
         #expect(ends.prefix(3) == ["127.0.0.0/8 reject", "::1/128 reject", "127.0.0.1/32 trust"] && ends.last == "samehost md5")
     }
@@ -145,8 +182,10 @@ import Testing
         #expect(try server(Self.loopbackLines + rules).admitsUninspected(client: client, proxy: proxy) == passes)
     }
 
-    @Test(arguments: 0..<4 as Range<UInt64>)
-    func `whoever is admitted directly is admitted from a member's address, by a method that is no stronger`(seed: UInt64) throws {
+    @Test(arguments: 0..<2 as Range<UInt64>, [ProxyTrust.certified, .unavailable, .byAddress])
+    func `whoever is admitted directly is admitted through a proxy, and a member's accounts gain no trust`(
+        seed: UInt64, trust: ProxyTrust
+    ) throws {
         var generator: RuleGenerator = RuleGenerator(
             seed: seed, addresses: ["all", "all", "0.0.0.0/0", "10.0.0.0/16", "10.0.1.0/24", "10.0.9.0/24", "10.0.9.50/32", "fd00::/8"])
         generator.methods += ["ldap ldapserver=a", "pam", "ident"]
@@ -154,7 +193,8 @@ import Testing
         var admitted: Int = 0
         for _ in 0..<150 {
             let text: String = generator.file()
-            let access: ServerAccess = try server(text)
+            let access: ServerAccess = try server(text, trust: trust)
+            let proxy: ProxyAccess = ProxyAccess(server: access, proxyAddress: member)
             for client in ["10.0.9.50", "10.0.9.51", "10.0.1.7", "192.168.0.1", "fd00::1"].compactMap({ IPHost($0) }) {
                 let passes: Bool = access.admitsUninspected(client: client, proxy: member)
                 for direct in [true, false].flatMap({ RuleGenerator.attempts(from: client, isEncrypted: $0) }) {
@@ -162,9 +202,17 @@ import Testing
                     proxied.address = member
                     let own: AccessRule? = rule(of: access.verdict(for: direct))
                     let asked: AccessRule? = rule(of: access.serverVerdict(for: proxied))
-                    if let own, own.strength < .external {
+                    if let own, own.strength < .external, own.strength != .trust || trust != .unavailable {
                         admitted += 1
-                        try #require(asked?.strength ?? .reject <= own.strength, "\(direct)\n\(text)")
+                        let used: AccessRule? =
+                            switch proxy.decideInspected(direct) {
+                            case .admitted(_, let serverRule), .refusedByServer(_, let serverRule, _): serverRule
+                            default: nil
+                            }
+                        try #require(used?.isCertifiedTrust == true || used?.strength ?? .reject <= own.strength, "\(direct)\n\(text)")
+                    }
+                    if asked?.strength == .trust, trust != .byAddress {
+                        try #require(rule(of: access.verdict(for: proxied))?.strength == .trust, "\(direct)\n\(text)")
                     }
                     if passes, direct.isEncrypted, let asked { try #require(own.map(asked.demandsAsMuch) == true, "\(direct)\n\(text)") }
                 }

@@ -18,12 +18,13 @@ import Testing
     private static let alice = RoleCredentials(secret: Secret(Pencil.verifier), isExpired: false, memberOf: ["alice", "staff"])
 
     private func run(
-        enforces: Bool = true, role: RoleCredentials = alice, _ body: @Sendable (ProxyFixture) async throws -> Void
+        role: RoleCredentials = alice, _ body: @Sendable (ProxyFixture) async throws -> Void
     ) async throws {
         let balancers = [IPNetwork("127.0.0.9")].compactMap(\.self)
         try await ProxyFixture.run(roles: ["alice": role], settings: { $0.loadBalancers = balancers }) { fixture in
+            // As a daemon of 1.2.0 sends it.
             var table = fixture.table()
-            table.enforcesAccess = enforces
+            table.enforcesAccess = false
             fixture.proxy.setAccess([ProxyFixture.name(1): try ServerAccess(text: Self.rules, tls: .off)])
             fixture.proxy.apply(table)
             try await body(fixture)
@@ -39,15 +40,6 @@ import Testing
             for address in ["127.0.0.2", "127.0.0.5"] {
                 #expect(try await ProxyClient.session(fixture.primaryPort, from: address).who() == "node1")
             }
-        }
-    }
-
-    @Test func `PX11 without enforcement the client gets in and is reported`() async throws {
-        try await run(enforces: false) { fixture in
-            let client = try await ProxyClient.session(fixture.primaryPort, from: "127.0.0.7")
-            #expect(try await client.who() == "node1")
-            let refusals = fixture.events.value.compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }
-            #expect(refusals.map(\.address) == ["127.0.0.7"] && refusals.map(\.isEnforced) == [false])
         }
     }
 
@@ -82,9 +74,8 @@ import Testing
 
     @Test func `PX11 sessions wait while a server's rules are unknown`() async throws {
         try await ProxyFixture.run(settings: { $0.holdLimit = .milliseconds(200) }) { fixture in
-            var table = fixture.table()
-            table.enforcesAccess = true
-            fixture.proxy.apply(table)
+            fixture.proxy.setAccess([:])
+            fixture.proxy.apply(fixture.table())
             let error = try await ProxyClient.refusal(fixture.primaryPort)
             #expect(error["M"] == "could not get the rules of pg_hba.conf from node \"node1\"")
         }
@@ -106,12 +97,10 @@ import Testing
     }
 
     @Test func `a rule for client certificates lets TLS through, also to a server with the generated certificate`() async throws {
-        try await ProxyFixture.run(encryptionAnswer: "S") { fixture in
-            var table = fixture.table()
-            (table.enforcesAccess, table.isPlain) = (true, true)
+        try await ProxyFixture.run(encryptionAnswer: "S", settings: { $0.tlsMode = .auto }) { fixture in
             let access = try ServerAccess(text: "hostssl all all all cert", tls: .clusterCertificate)
             fixture.proxy.setAccess([ProxyFixture.name(1): access])
-            fixture.proxy.apply(table)
+            fixture.proxy.apply(fixture.table())
             let client = try await ProxyClient.connect(fixture.primaryPort)
             client.send(Wire.sslRequest)
             try await client.record.wait("the server's answer") { $0.text == "S" }

@@ -90,20 +90,6 @@ import Testing
         }
     }
 
-    @Test func `where servers have TLS for each other only, clients hear no, and no server is asked (PX3)`() async throws {
-        try await ProxyFixture.run(encryptionAnswer: "S") { fixture in
-            var table = fixture.table()
-            table.isPlain = true
-            fixture.proxy.apply(table)
-            let client = try await ProxyClient.connect(fixture.primaryPort)
-            client.send(Wire.gssRequest + Wire.sslRequest)
-            try await client.record.wait("NN") { $0.text == "NN" }
-            client.send(Wire.startup)
-            try await client.record.wait("ready") { $0.bytes.ends(with: Wire.ready("I")) }
-            #expect(try await client.who() == "node1")
-        }
-    }
-
     @Test func `a refusal is told after the startup packet, not in answer to a request for encryption (PX6)`() async throws {
         try await ProxyFixture.run { fixture in
             let client = try await ProxyClient.connect(fixture.primaryPort)

@@ -1,4 +1,6 @@
+import AccessRules
 import ClusterModel
+import Host
 import NIOCore
 
 /// Stands between a primary and its client, who hears of no commit that the synchronous replicas lack (PX18, PX19).
@@ -17,6 +19,8 @@ final class CommitGate {
     private static let patienceForReadChanges: Duration = .seconds(900)
     /// Limit: between two questions; a stream would otherwise ask without a pause.
     private static let pause: (stream: Duration, longest: Duration) = (.milliseconds(10), .milliseconds(100))
+    /// Limit: between two looks at the deadline, and so between two keepalives for a consumer.
+    private static let checkInterval: Duration = .milliseconds(500)
 
     /// A number of held bytes, and whether a message ends there.
     private typealias Extent = (count: Int, isBoundary: Bool)
@@ -24,7 +28,8 @@ final class CommitGate {
     private unowned let session: Session
     private let monitor: CommitMonitor
     private let cancels: CancelLog
-    private let isStream: Bool
+    /// nil unless the session is a logical replication connection.
+    private var stream: StreamWatch?
     private var isQuietByDefault: Bool = false
     private(set) var isSurveyed: Bool = false
 
@@ -38,6 +43,8 @@ final class CommitGate {
     private var held: ByteBuffer = ByteBuffer()
     /// The first held bytes may leave when the replicas have this position.
     private var mark: (extent: Extent, position: LSN)?
+    /// The client's last bytes were confirmed. So is the rest of their message, which the server had composed by then.
+    private var isRestConfirmed: Bool = false
     private var replicated: LSN = .zero
     /// When something was last released, or the replicas last advanced.
     private var progressAt: ContinuousClock.Instant = .now
@@ -50,17 +57,19 @@ final class CommitGate {
         self.session = session
         monitor = session.host.commits
         cancels = session.host.surroundings.cancels
-        isStream = startup.replication == .logical
+        stream = startup.replication == .logical ? StreamWatch() : nil
         isQuietByDefault = startup.mayHideWarnings
         note(waiting: [])
+        noteSlotReaders()
         monitor.scheduleSurvey(isUrgent: true)
     }
 
     /// nil for a session on a replica.
     var primary: NodeName? { session.phase == .relaying && session.target?.asPrimary == true ? session.target?.backend.node : nil }
 
+    private var isStream: Bool { stream != nil }
     private var isQuiet: Bool { isQuietByDefault || session.relay.level.mayHideWarnings }
-    private var readsSlot: Bool { session.relay.slots.readsSlot }
+    private var readsSlot: Bool { session.relay.slots.readsSlot || session.relay.indirectReads?.readsSlot == true }
     private var wasCancelled: Bool { cancels.mayContain(key: session.cancelKeys.original, since: cancelCount) }
 
     // MARK: Evidence
@@ -89,6 +98,16 @@ final class CommitGate {
         startedAt = startedAt ?? .now
     }
 
+    /// Call it when the servers' rules may have changed.
+    func noteSlotReaders() {
+        let readers: [SlotReaders] = session.board.policy.slotReaders.filter { readers in
+            session.startup.map { readers.concerns(role: $0.user, database: $0.database) } ?? false
+        }
+        let watch: IndirectReadWatch? = readers.isEmpty ? nil : session.relay.indirectReads ?? IndirectReadWatch()
+        watch?.watch(for: readers, isLate: session.relay.hasHadRequest)
+        session.relay.indirectReads = watch
+    }
+
     private func isInDoubt(_ findings: CommitWatch.Findings) -> Bool {
         guard findings.mayCommit else { return false }
         if wasSeenWaiting || wasCancelled { return true }
@@ -112,9 +131,9 @@ final class CommitGate {
         }
         guard held.readableBytes == 0 else { return hold(bytes) }
         // A subscription has no timeout until its stream has begun, so the answers before that pass.
-        let data: Int? = isStream ? findings.dataStart : readsSlot ? 0 : nil
+        let data: Int? = readsSlot ? 0 : isStream ? findings.dataStart : nil
         guard let start = isInDoubt(findings) ? min(findings.successStart ?? 0, data ?? .max) : data, primary != nil else {
-            return session.client.write(bytes)
+            return write(bytes, upTo: bytes.count)
         }
         write(bytes, upTo: start)
         session.relay.withheld = start > 0 || (start == 0 && wasAtBoundary) ? .atBoundary : .insideMessage
@@ -134,7 +153,11 @@ final class CommitGate {
     }
 
     private func write(_ bytes: UnsafeRawBufferPointer, upTo end: Int) {
-        if end > 0 { session.client.write(UnsafeRawBufferPointer(rebasing: bytes[..<end])) }
+        guard end > 0 else { return }
+        let part: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: bytes[..<end])
+        session.client.write(part)
+        stream?.note(part)
+        isRestConfirmed = false
     }
 
     private func hold(_ bytes: UnsafeRawBufferPointer) {
@@ -160,11 +183,20 @@ final class CommitGate {
 
     /// In short steps, because a cancelled timer stays in the loop's queue until it is due.
     private func checkDeadline() {
-        let left: Duration = timeLimit - progressAt.duration(to: .now)
+        let stall: Duration = progressAt.duration(to: .now)
+        let left: Duration = timeLimit - stall
         guard left > .zero else { return giveUp() }
-        deadline = session.host.loop.schedule(after: min(left, .seconds(1))) { [session] in
-            if session.phase == .relaying { session.gate?.checkDeadline() }
+        if isStream, session.board.consumers.endsStream(after: stall, on: session.board) { return session.cut(.fence, .cutOff) }
+        deadline = session.host.loop.schedule(after: min(left, Self.checkInterval)) { [session] in
+            guard session.phase == .relaying else { return }
+            session.gate?.keepConsumerAlive()
+            session.gate?.checkDeadline()
         }
+    }
+
+    private func keepConsumerAlive() {
+        guard !session.client.hasBacklog, let keepalive = stream?.takeKeepalive(now: .now) else { return }
+        session.client.write(ByteBuffer(messages: [keepalive]))
     }
 
     /// The closures keep the session alive, which this object does not.
@@ -204,6 +236,7 @@ final class CommitGate {
             release(extent)
         case .sessions?, nil: wasUnanswered = true
         }
+        completeMessage()
         guard held.readableBytes == 0 else { return scheduleQuestion() }
         stopDeadline()
         session.relay.withheld = nil
@@ -211,8 +244,17 @@ final class CommitGate {
         if session.actsWhenIdle, session.relay.isIdle { session.judgeRelay() }
     }
 
+    /// A keepalive cannot be sent inside a message.
+    private func completeMessage() {
+        while isRestConfirmed, held.readableBytes > 0, let missing = stream?.missingCount, missing > 0 {
+            release((min(missing, held.readableBytes), false))
+            if stream?.missingCount == 0 { session.relay.withheld = .atBoundary }
+        }
+    }
+
     private func release(_ extent: Extent) {
-        session.client.write(held.readSlice(length: extent.count) ?? ByteBuffer())
+        held.readSlice(length: extent.count)?.withUnsafeReadableBytes { write($0, upTo: $0.count) }
+        isRestConfirmed = true
         if held.readableBytes == 0 { held = ByteBuffer() } else { held.discardReadBytes() }
         mark = nil
         session.relay.withheld = extent.isBoundary ? .atBoundary : .insideMessage

@@ -4,7 +4,7 @@ import ClusterModel
 /// PX11: looks up what `ProxyAccess` needs to decide a login.
 struct Admission {
     enum Outcome {
-        /// `serverRule` is what the server will apply to the proxy's address, if that is known and matters.
+        /// `serverRule` is what the server will apply to the proxy's address, if that is known.
         case admitted(rule: AccessRule, serverRule: AccessRule?)
         case refused(String)
         case unknown(ProxyRefusal)

@@ -26,8 +26,7 @@ final class Login {
     struct Request {
         var startup: StartupMessage
         var node: NodeName
-        /// nil: the proxy does not enforce the rules.
-        var rule: AccessRule?
+        var rule: AccessRule
         var serverRule: AccessRule?
         /// Set if the client has proven its password to the proxy already.
         var passed: SavedLogin?
@@ -70,7 +69,7 @@ final class Login {
         awaitRequest()
     }
 
-    private var method: LoginMethod { request.rule.map(LoginMethod.init) ?? .trust }
+    private var method: LoginMethod { LoginMethod(request.rule) }
 
     private func awaitRequest() {
         conversation.awaitServer { message in
@@ -108,14 +107,14 @@ final class Login {
 
     /// Fails the login unless the server's method satisfies the client's rule.
     private func accepts(_ used: LoginMethod) -> Bool {
-        guard let rule = request.rule, !rule.isSatisfied(by: used, serverRule: request.serverRule) else { return true }
-        conversation.fail(.refused(.unsupportedMethod(rule.method)))
+        guard !request.rule.isSatisfied(by: used, serverRule: request.serverRule) else { return true }
+        conversation.fail(.refused(.unsupportedMethod(request.rule.method)))
         return false
     }
 
     private func verifyServer() -> Bool {
         isServerProven = isServerProven || request.isServerTrusted()
-        let problem: String = "the cluster's CA has not signed its certificate"
+        let problem: String = "its certificate is not the one that its node has"
         if !isServerProven { conversation.fail(.refused(.insecureServer(request.node.rawValue, problem: problem))) }
         return isServerProven
     }

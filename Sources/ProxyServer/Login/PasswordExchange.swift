@@ -62,19 +62,22 @@ struct PasswordExchange {
 
     /// Checks the client's password without the server, which asks for none.
     func authenticate(allowsMD5: Bool, then: @escaping (SavedLogin) -> Void) {
-        lookUp(acceptsReplica: false) { credentials in
-            let secret: Secret? = credentials.isExpired ? nil : credentials.secret
-            let salt: [UInt8] = SecretBytes.random(count: 4)
-            guard allowsMD5, let expected = Self.md5Response(secret: secret, salt: salt) else {
-                return authenticate(against: secret.flatMap { Scram.Verifier($0.revealed) }) { then(.scram($0)) }
-            }
-            conversation.tellClient(.authentication(Message.Authentication.md5, data: salt))
-            conversation.awaitClient { response in
-                if SecretBytes.areEqual(response.bytes, expected) {
-                    then(.md5)
-                } else {
-                    conversation.fail(.refused(.wrongPassword(user: user)))
-                }
+        lookUp(acceptsReplica: false) { authenticate(credentials: $0, allowsMD5: allowsMD5, then: then) }
+    }
+
+    /// - Parameter credentials: From the server itself, and read for this login.
+    func authenticate(credentials: RoleCredentials, allowsMD5: Bool, then: @escaping (SavedLogin) -> Void) {
+        let secret: Secret? = credentials.isExpired ? nil : credentials.secret
+        let salt: [UInt8] = SecretBytes.random(count: 4)
+        guard allowsMD5, let expected = Self.md5Response(secret: secret, salt: salt) else {
+            return authenticate(against: secret.flatMap { Scram.Verifier($0.revealed) }) { then(.scram($0)) }
+        }
+        conversation.tellClient(.authentication(Message.Authentication.md5, data: salt))
+        conversation.awaitClient { response in
+            if SecretBytes.areEqual(response.bytes, expected) {
+                then(.md5)
+            } else {
+                conversation.fail(.refused(.wrongPassword(user: user)))
             }
         }
     }

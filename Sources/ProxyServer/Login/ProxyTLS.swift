@@ -7,6 +7,8 @@ final class ProxyTLS: Sendable {
     let towardsClients: TLSContext
     /// It accepts any certificate: SCRAM with channel binding authenticates the server, and `isSignedByCluster` does where that is not used.
     let towardsServers: TLSContext
+    /// The same with the node's certificate. Only for a line that asks for it: a server with the operator's CA would reject it.
+    let asMember: TLSContext
     private let identity: TLSContext.Identity
     private let limited: Mutex<[TLSLimits: TLSContext]> = Mutex([:])
     private let authorities: [String]
@@ -17,6 +19,7 @@ final class ProxyTLS: Sendable {
         identity = files.identity
         towardsClients = try .postgresServer(files.identity)
         towardsServers = try .client(trust: .everybody)
+        asMember = try .client(files.nodeIdentity, trust: .everybody)
         authorities = try Certificate.read(files.clusterAuthorities).map(\.pem)
     }
 

@@ -1,5 +1,6 @@
 import AccessRules
 import ClusterModel
+import Dispatch
 import Synchronization
 
 /// A role whose password verifier and memberships the proxy needs.
@@ -14,31 +15,57 @@ package struct RoleQuestion: Sendable, Hashable, Codable {
 final class RoleDirectory: Sendable {
     /// Answers once, from any thread; nil if nobody could tell.
     typealias Source = @Sendable (RoleQuestion, _ answer: @escaping @Sendable (RoleCredentials?) -> Void) -> Void
-    private typealias Reply = @Sendable (RoleCredentials?) -> Void
 
-    /// Limit: clients that have not authenticated can ask for any role.
-    private static let questionLimit: Int = 256
+    /// Limit: one login asks for its memberships, its privileges and its verifier, and a client that has given up still counts.
+    private static let waitersPerSession: Int = 4
     private static let verifierLimit: Int = 10_000
+    private static let retryInterval: DispatchTimeInterval = .milliseconds(100)
 
     private let source: Source
-    private let waiting: Mutex<[RoleQuestion: [Reply]]> = Mutex([:])
+    private let board: RouteBoard
+    /// One for each server, so that a silent one delays no other.
+    private let queues: Mutex<[NodeName: RoleLookupQueue]> = Mutex([:])
     private let verifiers: Mutex<[String: Scram.Verifier]> = Mutex([:])
 
-    init(source: @escaping Source) { self.source = source }
+    init(source: @escaping Source, board: RouteBoard) {
+        self.source = source
+        self.board = board
+    }
 
-    /// Always asks, and calls `then` later on `loop`.
+    /// Always asks, again after a failure, and calls `then` later on `loop`. It gives up shortly before a login would time out.
     func lookUp(_ question: RoleQuestion, on loop: ProxyLoop, then: @escaping (RoleCredentials?) -> Void) {
-        let reply: Reply = loop.callback(then)
-        let position: Int? = waiting.withLock { waiting in
-            guard waiting[question] != nil || waiting.count < Self.questionLimit else { return nil }
-            waiting[question, default: []].append(reply)
-            return waiting[question]?.count
+        let settings: ProxySettings = board.policy.settings
+        let waiter: RoleLookupQueue.Waiter = .init(deadline: .now + settings.startupTimeout * 0.9, reply: loop.callback(then))
+        let limit: Int = settings.maxSessions * Self.waitersPerSession
+        let isQueued: Bool = queues.withLock {
+            $0[question.server, default: RoleLookupQueue()].add(waiter: waiter, for: question, limit: limit)
         }
-        guard let position else { return reply(nil) }
-        guard position == 1 else { return }
-        source(question) { credentials in
-            if let verifier = credentials?.secret.flatMap({ Scram.Verifier($0.revealed) }) { self.remember(verifier, of: question.role) }
-            for reply in self.waiting.withLock({ $0.removeValue(forKey: question) }) ?? [] { reply(credentials) }
+        if isQueued { askNext(of: question.server) } else { waiter.reply(nil) }
+    }
+
+    private func askNext(of server: NodeName) {
+        let (questions, expired): ([RoleQuestion], [RoleLookupQueue.Waiter]) = queues.withLock {
+            $0[server, default: RoleLookupQueue()].takeDue(at: .now)
+        }
+        for waiter in expired { waiter.reply(nil) }
+        for question in questions {
+            source(question) { credentials in
+                if let credentials { self.deliver(credentials: credentials, for: question) } else { self.retry(question: question) }
+            }
+        }
+    }
+
+    private func deliver(credentials: RoleCredentials, for question: RoleQuestion) {
+        if let verifier = credentials.secret.flatMap({ Scram.Verifier($0.revealed) }) { remember(verifier, of: question.role) }
+        let answered: [RoleLookupQueue.Waiter] = queues.withLock { $0[question.server]?.noteAnswer(to: question) ?? [] }
+        for waiter in answered { waiter.reply(credentials) }
+        askNext(of: question.server)
+    }
+
+    private func retry(question: RoleQuestion) {
+        DispatchQueue.global().asyncAfter(deadline: .now() + Self.retryInterval) {
+            self.queues.withLock { $0[question.server, default: RoleLookupQueue()].noteFailure(of: question, at: .now) }
+            self.askNext(of: question.server)
         }
     }
 

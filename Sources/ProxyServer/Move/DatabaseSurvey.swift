@@ -57,6 +57,7 @@ struct DatabaseSurvey {
         """#
 
     /// $1 lists `OID:MARK`. Rows of a mark, a function that leads to one with that mark, and whether another kind of object uses it.
+    /// For a trigger function that is assumed, because its trigger may have been dropped.
     private static let callerQuery: String = #"""
         WITH RECURSIVE f AS MATERIALIZED (SELECT oid, lower(proname) AS name,
               lower(concat_ws(' ', prosrc, pg_get_function_sqlbody(oid), pg_get_expr(proargdefaults, 0))) AS sql
@@ -66,10 +67,13 @@ struct DatabaseSurvey {
             UNION SELECT mark, f.oid, f.name FROM r JOIN f ON CASE WHEN strpos(sql, r.name) > 0
               THEN sql ~ (E'\\m' || regexp_replace(r.name, E'\\W', '.', 'g') || E'"?\\s*\\(') END)
         SELECT mark, convert_to(name, 'UTF8'), (EXISTS (SELECT FROM pg_depend
-          WHERE refclassid = 'pg_proc'::regclass AND refobjid = r.oid AND classid <> refclassid))::text
+          WHERE refclassid = 'pg_proc'::regclass AND refobjid = r.oid AND classid <> refclassid)
+          OR EXISTS (SELECT FROM pg_proc p WHERE p.oid = r.oid AND prorettype IN ('trigger'::regtype, 'event_trigger'::regtype)))::text
         FROM r ORDER BY 2, 1
         """#
 
+    /// From just before the survey.
+    private(set) var code: CodeVersion?
     private(set) var names: Set<SettingName> = []
     /// OIDs.
     private(set) var unloggedRelations: [[UInt8]] = []
@@ -81,10 +85,12 @@ struct DatabaseSurvey {
 
     /// - Parameter then: Gets the survey, or the SQLSTATE of an error.
     static func read(in conversation: Conversation, then: @escaping (DatabaseSurvey?, _ error: String?) -> Void) {
-        conversation.request(ExtendedQuery.transaction(ExtendedQuery.query(objectQuery), after: preamble)) { objects in
+        let steps: [Message] = CodeVersion.query() + ExtendedQuery.query(objectQuery)
+        conversation.request(ExtendedQuery.transaction(steps, after: preamble)) { objects in
             guard objects.error == nil else { return then(nil, objects.error) }
             var survey: DatabaseSurvey = DatabaseSurvey()
-            let marks: [[UInt8]] = objects.rows.dropFirst().compactMap { survey.add(object: $0) }
+            survey.code = CodeVersion(row: objects.rows.dropFirst().first)
+            let marks: [[UInt8]] = objects.rows.dropFirst(2).compactMap { survey.add(object: $0) }
             guard !marks.isEmpty else { return then(survey, nil) }
             let query: [Message] = ExtendedQuery.query(callerQuery, parameters: [Array(marks.joined(separator: [UInt8(ascii: ",")]))])
             conversation.request(ExtendedQuery.transaction(query, after: preamble)) { callers in

@@ -2,8 +2,6 @@ import ClusterModel
 
 /// Counts what a switchover has done to the sessions of one event loop, or what one would do (PX15).
 final class SessionCensus {
-    /// Limit: how long an answer waits for sessions that are busy, or on their way.
-    private static let timeout: Duration = .seconds(2)
     private static let interval: Duration = .milliseconds(10)
 
     private unowned let host: LoopSessions
@@ -19,8 +17,9 @@ final class SessionCensus {
     }
 
     func tally(of switchover: String, then: @escaping (SessionTally) -> Void) {
-        let pending: () -> Int = { [host] in host.allSessions.count { $0.passage?.heldBy == switchover } }
-        wait(until: .now + Self.timeout, while: { pending() > 0 }) { [self] in
+        let pending: () -> Int = { [host] in host.allSessions.count { $0.passage?.awaitsOutcome(of: switchover) == true } }
+        let deadline: ContinuousClock.Instant = .now + SessionTally.patience
+        wait(while: { .now < deadline && pending() > 0 }) { [self] in
             var tally: SessionTally = latest.switchover == switchover ? latest.tally : SessionTally()
             tally.undecided = pending()
             then(tally)
@@ -32,6 +31,7 @@ final class SessionCensus {
         forecastCount += 1
         let occasion: String = "forecast \(forecastCount)"
         var tally: SessionTally = SessionTally()
+        var lastTurn: ContinuousClock.Instant = .now
         var pending: [ObjectIdentifier: (session: Session, ticket: MoveQueue.Ticket)] = [:]
         for session in host.allSessions where session.phase == .relaying {
             guard session.target?.asPrimary == true || session.target?.backend.node == target else { continue }
@@ -41,6 +41,7 @@ final class SessionCensus {
             }
             let key: ObjectIdentifier = ObjectIdentifier(session)
             let ticket: MoveQueue.Ticket = host.moves.enqueue {
+                lastTurn = .now
                 session.forecastWhenIdle { server in
                     session.move?.forecast(occasion: occasion, server: server) { reason in
                         pending.removeValue(forKey: key)?.ticket.release()
@@ -51,10 +52,15 @@ final class SessionCensus {
             }
             pending[key] = (session, ticket)
         }
-        let open: () -> Int = { pending.values.count { $0.session.phase == .relaying } }
-        wait(until: .now + Self.timeout, while: { open() > 0 }) {
-            tally.undecided = open()
+        let deadline: ContinuousClock.Instant = .now + SessionTally.forecastTimeout
+        let isOpen: () -> Bool = {
+            let isPatient: Bool = .now < lastTurn + SessionTally.patience
+            return .now < deadline && pending.values.contains { $0.session.phase == .relaying && (isPatient || $0.ticket.isWaiting) }
+        }
+        wait(while: isOpen) {
             for (session, ticket) in exchange(&pending, with: [:]).values {
+                let isUnread: Bool = session.relay.isIdle && (ticket.isWaiting || session.move?.reading != nil)
+                if session.phase == .relaying { if isUnread { tally.unread = (tally.unread ?? 0) + 1 } else { tally.undecided += 1 } }
                 ticket.release()
                 session.forecastWhenIdle(nil)
             }
@@ -62,9 +68,9 @@ final class SessionCensus {
         }
     }
 
-    private func wait(until deadline: ContinuousClock.Instant, while isOpen: @escaping () -> Bool, then: @escaping () -> Void) {
-        guard isOpen(), .now < deadline else { return then() }
-        host.loop.schedule(after: Self.interval) { self.wait(until: deadline, while: isOpen, then: then) }
+    private func wait(while isOpen: @escaping () -> Bool, then: @escaping () -> Void) {
+        guard isOpen() else { return then() }
+        host.loop.schedule(after: Self.interval) { self.wait(while: isOpen, then: then) }
     }
 }
 

@@ -1,111 +1,171 @@
 import ClusterModel
 import NIOCore
 
-/// Moves one session across switchovers (PX15, decision 0053).
+/// Prepares one session for switchovers (PX15, decision 0053).
 ///
-/// Before clients are paused, a successor logs in to the target; then the session is read, which is possible only while it is idle. A
-/// paused session whose last reading is current is parked: from then on it no longer needs its server.
+/// While clients work, a successor logs in to the target and the session is read, which is possible only while it is idle. A session whose
+/// last reading is current is parked in the hold, or before it if its client is silent.
 final class SessionMove {
     /// Limit: one row of a session's state, such as the text of a prepared statement.
     static let rowLimit: Int = 16 << 20
-    /// Limit: how long a parked session waits for a primary after it has lost its server.
-    private static let parkTimeout: Duration = .seconds(60)
 
-    /// A session that has been idle for this long is read again ahead of the pause. Busy ones do not pay for that.
+    /// A session that has been idle for this long is read again ahead of the hold. Busy ones do not pay for that.
     private static let quietTime: Duration = .milliseconds(25)
-
+    /// One that has been idle for this long is worth a successor even if it is new, and can do without its server.
+    private static let idleTime: Duration = .milliseconds(100)
     /// Limit: how often a paused session is read again after a failure.
     private static let retryLimit: Int = 5
 
     let statements: StatementWatcher
     /// Set while the proxy reads the session's state; the client waits meanwhile.
     private(set) var reading: Conversation?
-    private(set) var isParked: Bool = false
-    private(set) var hasTerminatedServer: Bool = false
-    /// Why the last reading has found that the session cannot move.
-    private(set) var obstacle: String?
+    private(set) var parked: ParkedSession?
 
     private unowned let session: Session
     private let identity: SuccessorLogin.Identity
-    private var snapshot: SessionSnapshot = SessionSnapshot()
-    /// The switchover that need not wait for a first reading any more, and the one for which `snapshot` was read.
-    private var preparedFor: String?
-    private var readFor: String?
-    /// Further readings never delay the switchover's first stage.
-    private var isRereading: Bool = false
-    private var quietTimer: LoopTimer?
-    private var rereadingTicket: MoveQueue.Ticket?
-    private var isQuiet: Bool = false
+    /// The switchover that does not wait for this session, because that was running at its login.
+    private let beganDuring: String?
+    /// From before the first statement of its present server process; nil until the login has ended.
+    private var code: CodeVersionCache.Entry?
+    /// The custom settings that it has brought from its last server.
+    private var movedNames: [SettingName] = []
+
+    /// The switchover to which the properties below belong.
+    private var occasion: String?
+    private var snapshot: SessionSnapshot?
     private var successor: Successor?
-    /// The successor was begun after its server had become the primary, so there is no further attempt.
-    private var isLastAttempt: Bool = false
-    private var parkTimer: LoopTimer?
-    private var exitTicket: MoveQueue.Ticket?
     /// Readings in a row that have failed.
     private var failures: Int = 0
+    /// The switchover's first stage waits for a login and the first reading, but for no further one.
+    private var isAwaited: Bool = false
+    private var isCounted: Bool = false
+    private var hasComeBack: Bool = false
+    private var idle: (since: ContinuousClock.Instant, answerCount: Int)?
+    private var quietTimer: LoopTimer?
+    private var turn: MoveQueue.Ticket?
 
-    /// - Parameter switchover: One that is running now; a session that begins during it is not prepared.
+    /// - Parameter switchover: One that is running now.
     init(session: Session, identity: SuccessorLogin.Identity, reported: ReportedParameters, switchover: String?) {
         self.session = session
         self.identity = identity
-        preparedFor = switchover
+        beganDuring = switchover
         statements = StatementWatcher(reported: reported) { [names = session.host.surroundings.settingNames] in
             names.add($0, database: identity.startup.database)
         }
         statements.noteStartup(names: identity.startup.customSettings)
     }
 
-    /// A session that stays busy is not waited for: it is read in the pause.
-    var isPreparing: Bool { !isRereading && (reading != nil || successor?.state == .working) }
-    var isBusyOnServer: Bool { reading != nil || exitTicket != nil }
-    var isSuccessorReady: Bool { successor?.state == .ready }
+    /// Why the last reading has found that the session cannot move.
+    var obstacle: String? { snapshot?.obstacle }
+    /// A session that stays busy is not waited for: it is read in the hold.
+    var isPreparing: Bool { isAwaited && (reading != nil || successor?.state == .working) }
 
-    func logIn(for switchover: RoutingTable.Switchover) {
-        if successor == nil, preparedFor != switchover.id { beginSuccessor(on: switchover.target, isLastAttempt: false) }
-    }
+    private var hasTurn: Bool { turn?.isWaiting == false }
 
-    /// Reads or parks the session if that is due. It must be idle.
+    /// Reads or parks the session if that is due.
     ///
-    /// - Returns: Whether the client must wait for that.
-    func prepare(for switchover: RoutingTable.Switchover, isPaused: Bool, server: Connection) -> Bool {
+    /// - Returns: Whether it has done so, and the client waits.
+    func takesOver(server: Connection, verdict: RouteBoard.Verdict) -> Bool {
+        if code == nil, readsCodeVersion(server: server) { return true }
+        if verdict.switchover?.id != occasion { reset() }
+        guard let switchover = verdict.switchover else { return false }
+        if occasion == nil {
+            (occasion, isAwaited) = (switchover.id, beganDuring != switchover.id)
+            if isAwaited { successor = makeSuccessor(on: switchover.target) }
+        }
+        if isAwaited, successor?.state == .ready, !exchange(&isCounted, with: true) { session.host.stageWatch.noteLogin() }
+        guard session.relay.isIdle else { return false }
         quietTimer?.cancel()
-        let isFirstDue: Bool = preparedFor != switchover.id && successor?.state != .working
-        let isDue: Bool = isPaused || exchange(&isQuiet, with: false) || isFirstDue
-        guard readFor != switchover.id || statements.hasNews || (isPaused && (1...Self.retryLimit).contains(failures)) else {
-            isParked = isPaused && obstacle == nil
-            if isParked { server.sink = nil }
-            return isParked
-        }
-        if isDue {
+        let isOutdated: Bool = snapshot == nil || statements.hasNews || (session.isPaused && (1...Self.retryLimit).contains(failures))
+        let isFirstDue: Bool = snapshot == nil && isAwaited && successor?.state != .working
+        if isOutdated, session.isPaused || hasTurn || isFirstDue {
             read(for: switchover, server: server)
-        } else if successor != nil, readFor == switchover.id, rereadingTicket == nil {
-            quietTimer = session.host.loop.schedule(after: Self.quietTime) { [unowned self] in queueRereading() }
+            return true
         }
-        return isDue
+        let isReleased: Bool = !session.isPaused && mayLeaveServer(isOutdated: isOutdated)
+        guard let snapshot, snapshot.obstacle == nil, session.isPaused || isReleased else { return false }
+        let parking: ParkedSession = ParkedSession(session: session, move: self, snapshot: snapshot, successor: successor.take())
+        (parked, server.sink, session.client.sink, session.isPaused) = (parking, nil, nil, true)
+        if isReleased, let place = turn.take() { parking.release(for: switchover, place: place) }
+        turn.take()?.release()
+        parking.judge(verdict)
+        return true
     }
 
-    private func queueRereading() {
-        rereadingTicket = session.host.moves.enqueue { [unowned self] in
-            isQuiet = true
-            session.judgeRelay()
-            isQuiet = false
-            if reading == nil { rereadingTicket.take()?.release() }
+    /// If it may not yet, it asks for a turn in the queue, for when it has been idle for long enough to be read or to leave.
+    private func mayLeaveServer(isOutdated: Bool) -> Bool {
+        let now: ContinuousClock.Instant = .now
+        if idle?.answerCount != session.relay.answerCount { idle = (now, session.relay.answerCount) }
+        guard let needed = isOutdated ? timeBeforeReading : timeBeforeRelease else { return false }
+        let left: Duration = needed - (idle?.since ?? now).duration(to: now)
+        if hasTurn, left <= .zero, session.client.inbox.readableBytes == 0 { return true }
+        endTurn()
+        guard turn == nil else { return false }
+        if left > .zero {
+            quietTimer = session.host.loop.schedule(after: left) { [weak self] in self?.askForTurn() }
+        } else {
+            askForTurn()
         }
+        return false
+    }
+
+    private var timeBeforeReading: Duration? {
+        if snapshot == nil { return isAwaited ? nil : Self.idleTime }
+        return successor == nil ? nil : Self.quietTime
+    }
+
+    /// On a full server another client would get its connection slot, and it could not come back.
+    private var timeBeforeRelease: Duration? {
+        let watch: StageWatch = session.host.stageWatch
+        guard watch.release >= (session.passage?.transactions.isEmpty == true ? .silent : .occasional), !watch.pausesEarly(session),
+            obstacle == nil, successor?.state == .ready, !hasComeBack, let node = session.target?.backend.node,
+            !session.host.surroundings.slots.isFull(server: node)
+        else { return nil }
+        return Self.idleTime
+    }
+
+    private func askForTurn() {
+        turn = session.host.moves.enqueue { [weak self, session] in
+            session.judgeRelay()
+            self?.endTurn()
+        }
+    }
+
+    private func endTurn() { if hasTurn, reading == nil { turn.take()?.release() } }
+
+    // MARK: Reading
+
+    private func readsCodeVersion(server: Connection) -> Bool {
+        let (first, mustRead): (CodeVersionCache.Entry, Bool) = session.host.codeVersions.noteLogin(
+            database: identity.startup.database, at: .now)
+        code = first
+        guard mustRead, session.relay.isIdle, session.leaseAwaitedSince == nil else { return false }
+        // It keeps a cancel request for the client's first statement from this query.
+        session.passage = session.passage ?? SwitchoverPassage(session: session)
+        let conversation: Conversation = beginReading(server: server)
+        let preamble: String = "\(ExtendedQuery.timeouts), \(ExtendedQuery.catalogOnly)"
+        conversation.request(ExtendedQuery.transaction(CodeVersion.query(), after: preamble)) { [unowned self] answers in
+            let version: CodeVersion? = answers.error == nil ? CodeVersion(row: answers.rows.last) : nil
+            first.version = first.version ?? version
+            if let version { code = CodeVersionCache.Entry(version: version) }
+            endReading(conversation) {}
+        }
+        return true
     }
 
     private func read(for switchover: RoutingTable.Switchover, server: Connection) {
-        let isFirst: Bool = readFor != switchover.id || obstacle != nil
-        isRereading = !isFirst && (isRereading || successor?.state != .working)
-        (preparedFor, readFor, statements.hasNews) = (switchover.id, switchover.id, false)
+        if snapshot != nil, successor?.state != .working { isAwaited = false }
+        statements.hasNews = false
         read(server: server, occasion: switchover.id) { [unowned self] outcome in
-            rereadingTicket.take()?.release()
             switch outcome {
             case .read(let found): (snapshot, failures) = (found, 0)
             case .failed(let reason): (snapshot, failures) = (SessionSnapshot(obstacle: reason), failures + 1)
             }
-            obstacle = snapshot.obstacle
-            guard obstacle == nil else { return failures == 0 ? dropSuccessor() : () }
-            if successor == nil { beginSuccessor(on: switchover.target, isLastAttempt: false) }
+            guard let snapshot, snapshot.obstacle == nil else {
+                if failures == 0 { successor.take()?.close() }
+                return
+            }
+            successor = successor ?? makeSuccessor(on: switchover.target)
             successor?.take(snapshot)
         }
     }
@@ -123,6 +183,14 @@ final class SessionMove {
     }
 
     private func read(server: Connection, occasion: String, then: @escaping (SessionReader.Outcome) -> Void) {
+        let conversation: Conversation = beginReading(server: server)
+        let reader: SessionReader = SessionReader(
+            conversation: conversation, statements: statements, host: session.host, database: identity.startup.database, occasion: occasion,
+            code: code?.version, movedNames: movedNames)
+        reader.read { [unowned self] outcome in endReading(conversation) { then(outcome) } }
+    }
+
+    private func beginReading(server: Connection) -> Conversation {
         let conversation: Conversation = Conversation(server: server) { [unowned self] failure in
             reading = nil
             session.readingFailed(failure)
@@ -134,79 +202,49 @@ final class SessionMove {
             client.write(ByteBuffer(messages: [message]))
         }
         reading = conversation
-        (server.sink, server.isThrottled, server.inboxLimit) = (nil, false, Self.rowLimit)
-        let reader: SessionReader = SessionReader(
-            conversation: conversation, statements: statements, host: session.host, database: identity.startup.database, occasion: occasion)
-        reader.read { [unowned self] outcome in
-            // The caller is still deciding, if the reader needed no answer.
-            session.host.loop.later { [weak self] in
-                guard let self, reading === conversation else { return }
-                conversation.end()
-                reading = nil
-                server.inboxLimit = ProxyLoop.readSize
-                then(outcome)
-                session.beginRelay()
-            }
+        (session.client.sink, server.sink, server.isThrottled, server.inboxLimit) = (nil, nil, false, Self.rowLimit)
+        return conversation
+    }
+
+    /// Later, because the caller is still deciding if the reader needed no answer.
+    private func endReading(_ conversation: Conversation, then: @escaping () -> Void) {
+        session.host.loop.later { [weak self] in
+            guard let self, reading === conversation else { return }
+            conversation.end()
+            reading = nil
+            conversation.server?.inboxLimit = ProxyLoop.readSize
+            then()
+            session.beginRelay()
+            endTurn()
         }
     }
 
-    /// Takes a parked session towards `primary`, and hands it over once the successor there is ready.
-    func advance(to primary: RoutingTable.Backend) {
-        guard let successor, successor.backend == primary else { return beginSuccessor(on: primary, isLastAttempt: true) }
-        switch successor.state {
-        case .working: break
-        case .failed(let reason): if isLastAttempt { session.moveFailed(reason) } else { beginSuccessor(on: primary, isLastAttempt: true) }
-        case .ready: session.move(to: successor)
-        }
+    // MARK: The next server
+
+    func makeSuccessor(on backend: RoutingTable.Backend) -> Successor {
+        Successor(backend: backend, identity: identity, host: session.host) { [weak session] in session?.judgeRelay() }
     }
 
-    private func beginSuccessor(on backend: RoutingTable.Backend, isLastAttempt: Bool) {
-        dropSuccessor()
-        self.isLastAttempt = isLastAttempt
-        successor = Successor(backend: backend, identity: identity, host: session.host) { [weak session] in session?.judgeRelay() }
-        if isParked { successor?.take(snapshot) }
-    }
-
+    /// - Parameter stillAhead: The successor on the target, if the session has only come back to the old primary.
     /// - Returns: What the client must be told of its new server.
-    func noteHandOver(to successor: Successor) -> Message? {
-        statements.noteMove(compared: snapshot.names, hasUnnamedStatement: successor.hasUnnamedStatement)
-        let announcement: Message? = successor.login?.reported.announcement(after: statements.reported)
+    func noteHandOver(to chosen: Successor, stillAhead: Successor?) -> Message? {
+        statements.noteMove(compared: snapshot?.names ?? [], hasUnnamedStatement: chosen.hasUnnamedStatement)
+        (code, movedNames) = (CodeVersionCache.Entry(version: chosen.code), snapshot?.settings.customNames ?? [])
+        let announcement: Message? = chosen.login?.reported.announcement(after: statements.reported)
         if let announcement { statements.noteParameterStatus(announcement.bytes) }
+        parked.take()?.end()
+        if stillAhead == nil { reset() } else { (successor, hasComeBack, isAwaited) = (stillAhead, true, false) }
         return announcement
-    }
-
-    /// The shutdown waits for every server process to exit, so this one begins now. Only a few exit at a time: a hundred at once can keep
-    /// a daemon from the processor for so long that it suspends its decisions (RA18).
-    func terminate(_ server: Connection) {
-        guard exitTicket == nil else { return }
-        exitTicket = session.host.moves.enqueue { [unowned self] in
-            hasTerminatedServer = true
-            server.write(ByteBuffer(messages: [Message(kind: Message.Frontend.terminate)]))
-            server.discardInput()
-        }
-    }
-
-    func serverWasLeft() {
-        exitTicket.take()?.release()
-        parkTimer = session.host.loop.schedule(after: Self.parkTimeout) { [weak session] in
-            session?.moveFailed("no primary was ready within \(Self.parkTimeout.components.seconds) s")
-        }
     }
 
     /// The switchover is over for this session, whichever way.
     func reset() {
-        reading?.end()
-        parkTimer?.cancel()
+        reading.take()?.end()
+        parked.take()?.end()
         quietTimer?.cancel()
-        rereadingTicket.take()?.release()
-        dropSuccessor()
-        (reading, isParked, isRereading, obstacle, snapshot, readFor) = (nil, false, false, nil, SessionSnapshot(), nil)
-        exitTicket.take()?.release()
-        (failures, hasTerminatedServer) = (0, false)
-    }
-
-    private func dropSuccessor() {
-        successor?.close()
-        successor = nil
+        turn.take()?.release()
+        successor.take()?.close()
+        (occasion, snapshot, idle, failures) = (nil, nil, nil, 0)
+        (isAwaited, isCounted, hasComeBack) = (false, false, false)
     }
 }

@@ -12,35 +12,53 @@ struct SessionReader {
     let database: String
     /// The switchover or forecast for which the sessions of a database share its survey.
     let occasion: String
+    /// From before the session's first statement on this server; nil if it could not be read.
+    let code: CodeVersion?
+    let movedNames: [SettingName]
 
     func read(then: @escaping (Outcome) -> Void) {
-        if let survey = host.surveys.survey(of: database, for: occasion) { return read(survey: survey, then: then) }
+        if let survey = host.surveys.survey(of: database, for: occasion) { return read(survey: survey, isNew: false, then: then) }
+        readWithNewSurvey(then: then)
+    }
+
+    private func readWithNewSurvey(then: @escaping (Outcome) -> Void) {
         DatabaseSurvey.read(in: conversation) { survey, error in
             guard let survey else { return then(.failed("the objects of its database could not be read (SQLSTATE \(error ?? ""))")) }
             host.surveys.add(survey, of: database, for: occasion)
-            read(survey: survey, then: then)
+            read(survey: survey, isNew: true, then: then)
         }
     }
 
-    private func read(survey: DatabaseSurvey, then: @escaping (Outcome) -> Void) {
+    private func read(survey: DatabaseSurvey, isNew: Bool, then: @escaping (Outcome) -> Void) {
         if let obstacle = survey.obstacle(for: statements.findings) { return then(.read(SessionSnapshot(obstacle: obstacle))) }
         let options: MoveOptions = host.board.policy.settings.moveOptions ?? MoveOptions()
         let names: Set<SettingName> = survey.names.union(statements.findings.changed).union(statements.findings.read)
-            .union(host.surroundings.settingNames.names(database: database))
+            .union(host.surroundings.settingNames.names(database: database)).union(movedNames)
             .union(options.customSettings.map { $0.utf8.map(SQLLexer.lowercased) })
         let unlogged: [[UInt8]] = options.ignoresUnloggedTables ? [] : survey.unloggedRelations
-        conversation.request(SessionSnapshot.reading(names: names, unloggedRelations: unlogged)) { answers in
-            guard answers.error == nil, var snapshot = SessionSnapshot(names: names, rows: answers.rows) else {
+        conversation.request(SessionSnapshot.reading(names: names, unloggedRelations: unlogged, since: code)) { answers in
+            guard answers.error == nil, var snapshot = SessionSnapshot(names: names, rows: answers.rows.dropLast()),
+                let present = CodeVersion(row: answers.rows.last)
+            else {
                 return then(.failed("its state could not be read (SQLSTATE \(answers.error ?? "XX000"))"))
             }
+            // The session may have called a function that is newer than the survey.
+            guard present.functions == survey.code?.functions else {
+                return isNew ? then(.failed("the functions of its database keep changing")) : readWithNewSurvey(then: then)
+            }
             snapshot.reported = statements.reported
-            snapshot.obstacle = snapshot.obstacle ?? snapshot.statements.lazy.compactMap(obstacle).first
+            snapshot.obstacle = snapshot.obstacle ?? obstacle(in: present) ?? snapshot.statements.lazy.compactMap(literalObstacle).first
             if snapshot.obstacle == nil { describe(snapshot, then: then) } else { then(.read(snapshot)) }
         }
     }
 
+    private func obstacle(in present: CodeVersion) -> String? {
+        guard let code else { return "the functions of its database could not be read at its login" }
+        return present.extends(code) ? nil : "it may have used a function, view or policy that has since been changed or dropped"
+    }
+
     /// PostgreSQL turns a literal into a value when it parses the statement, and no description shows that value.
-    private func obstacle(in statement: SessionSnapshot.Statement) -> String? {
+    private func literalObstacle(in statement: SessionSnapshot.Statement) -> String? {
         guard statement.isFromSQL || statements.hasOutdatedLiterals || statements.findings.hasClockLiteral else { return nil }
         let found: SQLFindings = SQLScanner.findings(of: statement.text, source: .statement)
         if found.statementCount > 1 { return "it has sent PREPARE together with other statements" }

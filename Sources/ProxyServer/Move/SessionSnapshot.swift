@@ -55,15 +55,15 @@ struct SessionSnapshot: Equatable {
 
     init(obstacle: String? = nil) { self.obstacle = obstacle }
 
-    /// One transaction, which reads everything but the descriptions.
-    static func reading(names: Set<SettingName>, unloggedRelations: [[UInt8]]) -> [Message] {
+    /// One transaction, which reads everything but the descriptions. Its last row is a `CodeVersion`.
+    static func reading(names: Set<SettingName>, unloggedRelations: [[UInt8]], since code: CodeVersion? = nil) -> [Message] {
         func list(_ entries: some Sequence<[UInt8]>) -> [UInt8] { Array(entries.joined(separator: [UInt8(ascii: ",")])) }
         let settings: [Message] = ExtendedQuery.query(SessionSettings.query, parameters: [list(names)])
         let objects: [Message] = ExtendedQuery.query(objectQuery, parameters: [list(unloggedRelations)])
-        return ExtendedQuery.transaction(settings + objects, after: SessionSettings.identityQuery)
+        return ExtendedQuery.transaction(settings + objects + CodeVersion.query(since: code), after: SessionSettings.identityQuery)
     }
 
-    /// nil unless `rows` answer `reading`.
+    /// nil unless `rows` answer `reading`, without its last row.
     init?(names: Set<SettingName>, rows: [[[UInt8]?]]) {
         guard let settings = SessionSettings(rows: rows.prefix { $0.count != 4 }) else { return nil }
         (self.names, self.settings) = (names, settings)

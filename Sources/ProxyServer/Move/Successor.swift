@@ -16,6 +16,8 @@ final class Successor {
     private(set) var state: State = .working
     private(set) var login: SuccessorLogin?
     private(set) var hasUnnamedStatement: Bool = false
+    /// From before any statement of the client on this connection.
+    private(set) var code: CodeVersion?
 
     private let identity: SuccessorLogin.Identity
     private let host: LoopSessions
@@ -39,6 +41,9 @@ final class Successor {
         wanted = snapshot
         if state == .ready, let conversation = login?.conversation { restore(in: conversation) }
     }
+
+    /// A client waits for it.
+    func hurry() { if let ticket { host.moves.hurry(ticket) } }
 
     /// Gives up the connection, which must be `ready`.
     func detach() -> Connection? {
@@ -91,9 +96,10 @@ final class Successor {
         ]
         conversation.requests(groups) { [self] answers in
             let error: String? = answers[0].error ?? answers[1].error
-            guard error == nil, let found = SessionSnapshot(names: names, rows: answers[1].rows) else {
+            guard error == nil, let found = SessionSnapshot(names: names, rows: answers[1].rows.dropLast()) else {
                 return fail("its settings or its role could not be restored (SQLSTATE \(error ?? "XX000"))")
             }
+            code = CodeVersion(row: answers[1].rows.last)
             guard found.obstacle == nil, found.statements.isEmpty else { return fail("a new session does not begin empty") }
             switch goal.settings.compare(with: found.settings, asked: names) {
             case .differs(let reason): fail(reason)

@@ -69,23 +69,24 @@ final class SuccessorLogin {
         guard host.board.policy.allows(identity.tls, on: backend.node) else {
             return fail("server \"\(backend.node)\" does not allow its TLS version or cipher")
         }
-        guard host.board.enforcesAccess, let first = endpoints.first else { return dial(endpoints) }
+        guard let first = endpoints.first else { return fail("could not connect to server \"\(backend.node)\"") }
         guard let access = host.board.policy.servers[backend.node] else {
             return fail("the rules of server \"\(backend.node)\" are unknown")
         }
         Admission(access: access, node: backend.node, server: first, surroundings: host.surroundings, loop: host.loop)
             .decide(identity.startup, from: identity.address, isEncrypted: identity.tls != nil) { outcome in
-                guard case .admitted(let rule, _) = outcome, LoginMethod(rule) == .trust || self.identity.saved.satisfies(LoginMethod(rule))
+                guard case .admitted(let rule, let serverRule) = outcome,
+                    LoginMethod(rule) == .trust || self.identity.saved.satisfies(LoginMethod(rule))
                 else {
                     return self.fail("pg_hba.conf of server \"\(self.backend.node)\" does not admit it")
                 }
-                self.dial(endpoints)
+                self.dial(endpoints, security: .init(isClientEncrypted: self.identity.tls != nil, serverRule: serverRule))
             }
     }
 
-    private func dial(_ endpoints: [Endpoint]) {
+    private func dial(_ endpoints: [Endpoint], security: ServerDialer.Security) {
         guard onFailure != nil else { return }
-        dialer = ServerDialer(endpoints: endpoints, firstPacket: packet, usesTLS: identity.tls != nil, host: host) { outcome in
+        dialer = ServerDialer(endpoints: endpoints, firstPacket: packet, security: security, host: host) { outcome in
             guard case .answered(let server) = outcome else { return self.fail("could not connect to server \"\(self.backend.node)\"") }
             self.logIn(on: server)
         }

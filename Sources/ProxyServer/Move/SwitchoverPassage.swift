@@ -8,14 +8,22 @@ final class SwitchoverPassage {
     var failure: String?
     /// Set while a dry run waits for the session to be idle.
     var forecast: ((_ server: Connection) -> Void)?
+    private(set) var transactions: TransactionHistory = TransactionHistory()
 
     private unowned let session: Session
     private let cancelKey: [UInt8]
+    private var isCounted: Bool = false
 
     init(session: Session) {
         self.session = session
         cancelKey = session.cancelKeys.original
         if !cancelKey.isEmpty { session.board.setOwner(session.host, ofCancelKey: cancelKey) }
+    }
+
+    /// Call it when the session may have begun or ended a transaction. Those of a stream or an opaque session cannot be seen.
+    func noteActivity() {
+        guard session.target?.asPrimary == true, session.startup?.replication == StartupMessage.Replication.none else { return }
+        transactions.note(isIdle: session.relay.isIdle, at: .now)
     }
 
     /// Why the session would end if its server went now.
@@ -28,11 +36,18 @@ final class SwitchoverPassage {
     /// nil where PostgreSQL's own error says as much.
     var refusal: ProxyRefusal? { heldBy != nil && session.move != nil ? .notMoved(reason) : nil }
 
+    func awaitsOutcome(of switchover: String) -> Bool { heldBy == switchover && !isCounted }
+
     enum End { case moved, endedBySwitchover, unaffected }
 
     func finish(_ end: End) {
         if !cancelKey.isEmpty { session.board.setOwner(nil, ofCancelKey: cancelKey) }
-        guard let heldBy, end != .unaffected else { return }
+        count(end)
+    }
+
+    /// Only the first outcome counts. A session has ended when its server says so, however long its client takes to notice.
+    func count(_ end: End) {
+        guard let heldBy, end != .unaffected, !exchange(&isCounted, with: true) else { return }
         let reason: String? = end == .moved ? nil : reason
         session.host.census.record(switchover: heldBy, endedFor: reason)
         session.host.note(reason.map { .notMoved(reason: $0) } ?? .moved)

@@ -20,8 +20,8 @@ final class DaemonUplink: Sendable {
     /// Limit: different events that wait for the daemon.
     private static let eventLimit: Int = 4_096
     private static let flushDelay: DispatchTimeInterval = .milliseconds(200)
-    /// Limit: a question outlasts a restart of the daemon.
-    private static let questionTimeout: DispatchTimeInterval = .seconds(10)
+    /// Limit: a question outlasts a stall or a restart of the daemon for as long as a login does.
+    private static let questionTimeout: DispatchTimeInterval = .seconds(60)
     /// Limit: new sessions wait for the answer.
     private static let slotTimeout: DispatchTimeInterval = .seconds(1)
     /// Limit: a question about commits is asked again after this time.

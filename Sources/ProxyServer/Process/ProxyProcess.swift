@@ -7,6 +7,9 @@ import Secrecy
 
 /// The main thread of `pgbastion proxy`: it carries out the daemon's orders, and keeps the sessions while there is no daemon (PX16).
 package final class ProxyProcess {
+    /// What the daemon's silence has led to so far.
+    private enum Silence { case harmless, routingSuspended, replicaSessionsEnded }
+
     /// Limit: how long sessions go on without a daemon, and so without news of the cluster.
     private static let orphanTimeout: Duration = .seconds(60)
     /// Limit: a daemon that has just started replays old states, so its tables count only from the first current one, or after this time.
@@ -25,10 +28,8 @@ package final class ProxyProcess {
     private var fingerprint: String?
     private var daemon: DaemonUplink.Channel?
     private var daemonLeftAt: ContinuousClock.Instant? = .now
-    /// nil while the daemon counts as frozen.
-    private var daemonHeardAt: ContinuousClock.Instant?
-    /// Since when no daemon has vouched for the replicas; nil once their sessions have ended for that.
-    private var lastNewsAt: ContinuousClock.Instant?
+    private var daemonHeardAt: ContinuousClock.Instant = .now
+    private var silence: Silence = .harmless
     private var keepsPorts: Bool = true
     private var catchUp: (until: ContinuousClock.Instant, table: RoutingTable)?
     /// The last rules of each server. A daemon that has just started does not know all of them yet.
@@ -51,7 +52,7 @@ package final class ProxyProcess {
     /// Returns when the process should exit.
     package func run() {
         while !isStopping {
-            let isCalm: Bool = daemon != nil && daemonHeardAt != nil && catchUp == nil && server?.listeners.isEmpty == false
+            let isCalm: Bool = daemon != nil && silence == .harmless && catchUp == nil && server?.listeners.isEmpty == false
             var watched: [pollfd] = [daemon?.descriptor ?? -1, control, signals].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
             poll(&watched, 3, isCalm ? Int32(Self.silenceTimeout.inMilliseconds) : Self.tickMilliseconds)
             // A daemon's last messages count before the next daemon's first.
@@ -69,11 +70,12 @@ package final class ProxyProcess {
 
     private func checkDeadlines() {
         if let catchUp, catchUp.until <= .now { resumeRouting(with: catchUp.table) }
-        if let heard = daemonHeardAt, heard + Self.silenceTimeout <= .now {
-            daemonHeardAt = nil
+        let unheard: Duration = daemonHeardAt.duration(to: .now)
+        if silence == .harmless, unheard >= Self.silenceTimeout {
+            silence = .routingSuspended
             server?.suspendRouting()
         }
-        if let lastNewsAt, server?.endsReplicaSessions(afterSilence: lastNewsAt.duration(to: .now)) == true { self.lastNewsAt = nil }
+        if silence == .routingSuspended, server?.endsReplicaSessions(afterSilence: unheard) == true { silence = .replicaSessionsEnded }
         if let away = daemonLeftAt?.duration(to: .now) {
             if !keepsPorts || away >= RouteBoard.restartHoldLimit { retire() }
             // No daemon could find this process again without its socket.
@@ -94,7 +96,7 @@ package final class ProxyProcess {
         guard case .message(.attach, _) = channel.receive() else { return }
         channel.setReceiveTimeout(seconds: 0)
         daemon?.shutDown()
-        (daemon, daemonLeftAt, daemonHeardAt, keepsPorts) = (channel, nil, .now, false)
+        (daemon, daemonLeftAt, daemonHeardAt, silence, keepsPorts) = (channel, nil, .now, .harmless, false)
         let listeners: [Listener] = server?.listeners ?? []
         channel.sendAndWait(.hello(fingerprint: fingerprint, ports: listeners.map(\.portType)), descriptors: listeners.map(\.descriptor))
         uplink.setChannel(channel)
@@ -104,8 +106,8 @@ package final class ProxyProcess {
     private func receive() {
         switch daemon?.receive() {
         case .message(let order, let descriptors):
-            lastNewsAt = .now
-            if exchange(&daemonHeardAt, with: .now) == nil, catchUp == nil { server?.resumeRouting(with: nil) }
+            daemonHeardAt = .now
+            if exchange(&silence, with: .harmless) != .harmless, catchUp == nil { server?.resumeRouting(with: nil) }
             carryOut(order, descriptors: descriptors)
         case .unknown, nil: break
         case .end:

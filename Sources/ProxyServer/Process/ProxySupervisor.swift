@@ -39,7 +39,6 @@ package final class ProxySupervisor: @unchecked Sendable {
 
     private static let heartbeatInterval: DispatchTimeInterval = .seconds(1)
     private static let activityTimeout: DispatchTimeInterval = .seconds(1)
-    private static let tallyTimeout: DispatchTimeInterval = .seconds(3)
     private static let respawnDelay: DispatchTimeInterval = .seconds(1)
     /// Limit: sessions that are ended get a second to close.
     private static let exitTimeout: Duration = .seconds(3)
@@ -141,7 +140,8 @@ package final class ProxySupervisor: @unchecked Sendable {
 
     /// PX14: the node has reached a stage when all its processes have.
     private func reportStage() {
-        if let stage = links.first?.stage, links.allSatisfy({ $0.stage == stage }) { services.onEvent(.reached(stage), 1) }
+        let stages: [SwitchoverStage] = links.compactMap(\.stage)
+        if stages.count == links.count, let stage = SwitchoverStage(merging: stages) { services.onEvent(.reached(stage), 1) }
     }
 
     private func remove(_ link: ProxyLink) {
@@ -186,7 +186,7 @@ package final class ProxySupervisor: @unchecked Sendable {
 
     /// nil if no process has answered.
     package func tally(_ question: SessionTally.Question) async -> SessionTally? {
-        await gather(timeout: Self.tallyTimeout) { .askTally(id: $0, question) }.tally
+        await gather(timeout: .milliseconds(Int((question.timeout + .seconds(1)).inMilliseconds))) { .askTally(id: $0, question) }.tally
     }
 
     private func gather(timeout: DispatchTimeInterval, order: @escaping @Sendable (_ id: Int) -> ProxyOrder) async -> ProxyActivity {

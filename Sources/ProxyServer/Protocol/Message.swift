@@ -19,6 +19,7 @@ struct Message {
         static let rowDescription: UInt8 = UInt8(ascii: "T")
         static let copyData: UInt8 = UInt8(ascii: "d")
         static let copyIn: UInt8 = UInt8(ascii: "G")
+        static let copyBoth: UInt8 = UInt8(ascii: "W")
     }
 
     /// Type bytes that the client sends.

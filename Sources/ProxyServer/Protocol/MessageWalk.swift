@@ -3,7 +3,7 @@
 /// - Source: PostgreSQL manual, "Overview" of the protocol: a byte of type, four of length (itself included), the body.
 struct MessageWalk {
     /// Bytes of the current body that are still to come.
-    private var rest: Int = 0
+    private(set) var rest: Int = 0
     private var kind: UInt8 = 0
     private var head: UInt64 = 0
     private var headBytes: Int = 0

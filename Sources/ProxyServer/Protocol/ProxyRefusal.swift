@@ -51,6 +51,9 @@ package struct ProxyRefusal: Error, Sendable, Hashable {
     static let notReplicated: ProxyRefusal = ProxyRefusal(
         state: .outcomeUnknown, message: "terminating connection: the synchronous replicas have not confirmed the transaction",
         hint: "It may be committed on the primary, and lost in a failover. Check the outcome before repeating it.")
+    static let cutOff: ProxyRefusal = ProxyRefusal(
+        state: .cannotConnectNow, message: "cannot stream changes: this node hears neither from the Raft leader nor from the replicas",
+        hint: "Connect through another node.")
     static func unreachable(_ node: String) -> ProxyRefusal {
         ProxyRefusal(
             state: .cannotConnectNow, message: "could not connect to server \"\(node)\"",

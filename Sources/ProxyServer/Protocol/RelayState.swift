@@ -10,6 +10,7 @@ struct RelayState {
     private(set) var answerCount: Int = 0
     private(set) var level: MessageLevelWatch = MessageLevelWatch()
     private(set) var slots: SlotReadWatch = SlotReadWatch()
+    var indirectReads: IndirectReadWatch?
     /// Set while the client has not got all of the server's bytes that were noted (PX18).
     var withheld: Withheld?
 
@@ -32,6 +33,7 @@ struct RelayState {
     var isAnswerAtBoundary: Bool { !server.isInside }
     /// The server may be at work for the client, so nobody but the server knows what became of the statement.
     var isInFlight: Bool { unanswered > 0 || hasOpenRequest || withheld != nil }
+    var hasHadRequest: Bool { answerCount != 0 || isInFlight || client.isInside }
     /// Every statement is answered, and no transaction is open.
     var isIdle: Bool { !isOpaque && !isInFlight && !isInTransaction && !client.isInside && !server.isInside }
 
@@ -75,7 +77,10 @@ struct RelayState {
         var walk: MessageWalk = client
         walk.pass(bytes) { kind, body, isLast in
             statements?.noteRequest(kind: kind, piece: body, isLast: isLast)
-            if kind != Message.Frontend.copyData { level.note(piece: body, isLast: isLast, isText: kind != Message.Frontend.bind) }
+            if kind != Message.Frontend.copyData {
+                level.note(piece: body, isLast: isLast, isText: kind != Message.Frontend.bind)
+                indirectReads?.note(piece: body, isLast: isLast)
+            }
             if kind == Message.Frontend.query || kind == Message.Frontend.parse { slots.note(piece: body, isLast: isLast) }
             if isLast { noteRequest(kind) }
         }

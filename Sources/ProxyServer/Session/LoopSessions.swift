@@ -1,5 +1,6 @@
 import ClusterModel
 import Glibc
+import NIOCore
 import Synchronization
 
 /// What all sessions of one proxy have in common.
@@ -31,12 +32,13 @@ final class LoopSessions: @unchecked Sendable {
     var acceptors: [Acceptor] = []
     var serverTimeouts: ServerTimeouts = ServerTimeouts()
     var surveys: SurveyCache = SurveyCache()
+    var codeVersions: CodeVersionCache = CodeVersionCache()
+    private(set) lazy var stageWatch: StageWatch = StageWatch(host: self)
     private(set) lazy var census: SessionCensus = SessionCensus(host: self)
     private(set) lazy var commits: CommitMonitor = CommitMonitor(host: self)
 
     private var sessions: [ObjectIdentifier: Session] = [:]
     private var liveness: LoopTimer?
-    private lazy var stageWatch: StageWatch = StageWatch(host: self)
     private var onEmptied: (() -> Void)?
 
     init(surroundings: SessionSurroundings) {
@@ -70,11 +72,13 @@ final class LoopSessions: @unchecked Sendable {
     }
 
     func tableChanged() {
-        for session in sessions.values { session.tableChanged() }
-        stageWatch.tableChanged()
+        stageWatch.readTable()
+        var ordered: [Session] = Array(sessions.values)
+        // Clients that wait come first.
+        _ = ordered.partition { $0.phase == .relaying && $0.client.inbox.readableBytes == 0 }
+        for session in ordered { session.tableChanged() }
+        stageWatch.watch()
     }
-
-    func hasSession(delaying stage: SwitchoverStage) -> Bool { sessions.values.contains { $0.delays(isHolding: stage.isDrained) } }
 
     /// The end of a drain's patience.
     func cutDrained(_ node: NodeName) {

@@ -32,7 +32,9 @@ final class ServerAttempt {
             guard let first = endpoints.first else { return session.connectFailed() }
             admit(at: first) { [self] rule, serverRule in
                 guard !isCanceled else { return }
-                if let rule, serverRule?.method == "trust", session.passedCheck == nil { return checkPassword(rule: rule) }
+                if let rule, LoginMethod(rule) != .trust, serverRule?.method == "trust", session.passedCheck == nil {
+                    return checkPassword(rule: rule)
+                }
                 awaitSlot { [self] in dial(endpoints, rule: rule, serverRule: serverRule) }
             }
         }
@@ -83,25 +85,30 @@ final class ServerAttempt {
             return session.refuse(.unsupportedMethod(rule.method))
         }
         session.endHold(resumed: true)
-        let conversation: Conversation = Conversation(server: nil, client: client, onFailure: session.conversationFailed)
-        passwordCheck = conversation
-        let exchange: PasswordExchange = PasswordExchange(
-            user: startup.user, node: node, client: client, conversation: conversation, roles: host.surroundings.roles, loop: host.loop)
-        exchange.authenticate(allowsMD5: LoginMethod(rule) != .scram) { [session] saved in
-            session.passedCheck = saved
-            session.route()
+        let roles: RoleDirectory = host.surroundings.roles
+        // Until the client is challenged, a new primary can take this server's place.
+        roles.lookUp(RoleQuestion(role: startup.user, server: node, acceptsReplica: false), on: host.loop) { [self] credentials in
+            guard !isCanceled else { return }
+            guard let credentials else { return session.refuse(.lookupFailed(of: "the password verifier", on: node.rawValue)) }
+            let conversation: Conversation = Conversation(server: nil, client: client, onFailure: session.conversationFailed)
+            passwordCheck = conversation
+            let exchange: PasswordExchange = PasswordExchange(
+                user: startup.user, node: node, client: client, conversation: conversation, roles: roles, loop: host.loop)
+            exchange.authenticate(credentials: credentials, allowsMD5: LoginMethod(rule) != .scram) { [session] saved in
+                session.passedCheck = saved
+                session.route()
+            }
+            conversation.advance()
         }
     }
 
-    /// PX11. Without enforcement the session goes on at once, and a refusal is only reported.
+    /// PX11. A session that passes through has no rule.
     private func admit(at endpoint: Endpoint, then: @escaping (AccessRule?, _ serverRule: AccessRule?) -> Void) {
-        if !target.enforcesAccess { then(nil, nil) }
         guard let access = host.board.policy.servers[node] else {
             return enforce(.lookupFailed(of: "the rules of pg_hba.conf", on: node.rawValue))
         }
         let admission: Admission = Admission(access: access, node: node, server: endpoint, surroundings: host.surroundings, loop: host.loop)
         guard let startup = session.startup else {
-            guard target.enforcesAccess else { return }
             guard let path = admission.access.uninspectedPath(of: session.address) else {
                 return reject(nil, .notAdmitted(ProxyAccess.uninspectedRefusal(of: session.address)))
             }
@@ -113,7 +120,7 @@ final class ServerAttempt {
         }
         admission.decide(startup, from: session.address, isEncrypted: client.tls != nil) { [self] outcome in
             switch outcome {
-            case .admitted(let rule, let serverRule): if target.enforcesAccess { then(rule, serverRule) }
+            case .admitted(let rule, let serverRule): then(rule, serverRule)
             case .refused(let message): reject(startup, .notAdmitted(message))
             case .unknown(let refusal): enforce(refusal)
             }
@@ -123,19 +130,20 @@ final class ServerAttempt {
     private func reject(_ startup: StartupMessage?, _ refusal: ProxyRefusal) {
         let record: AccessRefusal = AccessRefusal(
             address: "\(session.address)", user: startup?.user ?? "", database: startup?.database ?? "", server: node,
-            reason: refusal.message, isEnforced: target.enforcesAccess)
+            reason: refusal.message)
         host.note(.refused(record))
         enforce(refusal)
     }
 
-    private func enforce(_ refusal: ProxyRefusal) { if target.enforcesAccess, !isCanceled { session.refuse(refusal) } }
+    private func enforce(_ refusal: ProxyRefusal) { if !isCanceled { session.refuse(refusal) } }
 
     private func dial(_ endpoints: [Endpoint], rule: AccessRule?, serverRule: AccessRule?) {
         let packet: ByteBuffer = session.startup?.packet ?? client.inbox
         var first: ByteBuffer = packet
         if let tunnel { first = ByteBuffer(bytes: Array(tunnel.packet.readableBytesView) + packet.readableBytesView) }
         let targets: [Endpoint] = tunnel.map { tunnel in endpoints.map { Endpoint(host: $0.host, port: tunnel.port) } } ?? endpoints
-        dialer = ServerDialer(endpoints: targets, firstPacket: first, usesTLS: client.tls != nil, isTunnel: tunnel != nil, host: host) {
+        let security: ServerDialer.Security = .init(isClientEncrypted: client.tls != nil, serverRule: serverRule)
+        dialer = ServerDialer(endpoints: targets, firstPacket: first, security: security, isTunnel: tunnel != nil, host: host) {
             [self] outcome in
             dialer = nil
             switch outcome {
@@ -153,7 +161,7 @@ final class ServerAttempt {
                 session.join(server, target: target)
                 session.judgeRelay()
                 guard !isCanceled else { return }
-                guard let startup = session.startup else { return passThrough(server, sent: packet.readableBytes) }
+                guard let startup = session.startup, let rule else { return passThrough(server, sent: packet.readableBytes) }
                 logIn(on: server, startup: startup, rule: rule, serverRule: serverRule)
             }
         }
@@ -178,7 +186,7 @@ final class ServerAttempt {
         session.beginAnew()
     }
 
-    private func logIn(on server: Connection, startup: StartupMessage, rule: AccessRule?, serverRule: AccessRule?) {
+    private func logIn(on server: Connection, startup: StartupMessage, rule: AccessRule, serverRule: AccessRule?) {
         let policy: SessionPolicy = host.board.policy
         let moves: Bool =
             policy.settings.moves(user: startup.user, database: startup.database) && session.port == .primary

@@ -1,3 +1,4 @@
+import AccessRules
 import ClusterModel
 import Glibc
 import Host
@@ -16,9 +17,20 @@ final class ServerDialer {
         case withoutTLS
     }
 
+    enum Security {
+        case plain, tls
+        /// TLS with the node's certificate.
+        case member
+
+        /// - Parameter serverRule: What the server will apply to the proxy.
+        init(isClientEncrypted: Bool, serverRule: AccessRule?) {
+            self = serverRule?.isCertifiedTrust == true ? .member : isClientEncrypted || serverRule?.isTrustOverTLS == true ? .tls : .plain
+        }
+    }
+
     private let firstPacket: ByteBuffer
     private let host: LoopSessions
-    private let usesTLS: Bool
+    private let security: Security
     private let isTunnel: Bool
     private var untried: ArraySlice<Endpoint>
     private var completion: ((Outcome) -> Void)?
@@ -30,13 +42,13 @@ final class ServerDialer {
     ///   - isTunnel: The endpoints are those of a proxy, which may be this one.
     ///   - completion: Called once and later, unless the dialer is canceled.
     init(
-        endpoints: [Endpoint], firstPacket: ByteBuffer, usesTLS: Bool, isTunnel: Bool = false, host: LoopSessions,
+        endpoints: [Endpoint], firstPacket: ByteBuffer, security: Security, isTunnel: Bool = false, host: LoopSessions,
         completion: @escaping (Outcome) -> Void
     ) {
         self.isTunnel = isTunnel
         untried = endpoints[...]
         self.firstPacket = firstPacket
-        self.usesTLS = usesTLS
+        self.security = security
         self.host = host
         self.completion = completion
         host.loop.later(tryNext)
@@ -66,8 +78,8 @@ final class ServerDialer {
         guard let connection = Connection(to: endpoint, loop: host.loop) else { return tryNext() }
         self.connection = connection
         connection.onEvent = handle
-        hasSentPacket = !usesTLS
-        connection.write(usesTLS ? StartupPacket.encode(code: StartupPacket.sslCode) : firstPacket)
+        hasSentPacket = security == .plain
+        connection.write(hasSentPacket ? firstPacket : StartupPacket.encode(code: StartupPacket.sslCode))
         // The kernel takes no bytes before the connection is established.
         if connection.hasBacklog { timer = host.loop.schedule(after: host.board.policy.settings.connectTimeout, tryNext) }
     }
@@ -91,9 +103,10 @@ final class ServerDialer {
     private func beginTLS(_ connection: Connection) {
         // Safety: bytes behind the answer would not be encrypted (CVE-2021-23222).
         let answer: ByteBuffer = connection.consume()
-        guard answer == ByteBuffer(string: "S"), let context = host.board.policy.tls?.towardsServers else {
+        guard answer == ByteBuffer(string: "S"), let tls = host.board.policy.tls else {
             return finish(answer == ByteBuffer(string: "N") ? .withoutTLS : .unreachable)
         }
+        let context: TLSContext = security == .member ? tls.asMember : tls.towardsServers
         do throws(TLSError) { connection.startTLS(try TLSSession(context, host: nil, address: nil)) } catch { finish(.unreachable) }
     }
 }

@@ -14,8 +14,8 @@ extension Session {
     private func handleServer(_ event: Connection.Event) {
         if phase == .login, let attempt { return attempt.advance() }
         if let reading = move?.reading { return reading.advance() }
-        // Whatever the server of a parked session says is its shutdown.
-        if move?.isParked == true { return leaveParkedServer() }
+        if let parked = move?.parked { return parked.leaveServer() }
+        if event == .inputEnded, !relay.clientSaidGoodbye, !client.hasInputEnded { passage?.count(.endedBySwitchover) }
         switch event {
         case .drained: client.isThrottled = false
         // The end of the input waits behind the bytes that are held.
@@ -59,6 +59,7 @@ extension Session {
             relay.noteClientBytes(bytes)
         }
         gate?.noteRequest(isFirst: isFirst)
+        passage?.noteActivity()
         server.write(bytes)
         if server.hasBacklog { client.isThrottled = true }
     }
@@ -82,6 +83,8 @@ extension Session {
         if let passage, relay.mayExplain, !relay.isInFlight, Message.isShutdown(bytes), let refusal = passage.refusal {
             return cut(.epoch, refusal)
         }
+        // The client may hang up on this error, and that is not its own choice.
+        if passage?.heldBy != nil, Message.isShutdown(bytes) { passage?.count(.endedBySwitchover) }
         if let gate { gate.pass(bytes) } else { client.write(bytes) }
         if let doubt = move?.statements.doubt, relay.mayExplain, !relay.isInFlight { return cut(doubt: doubt) }
         if client.hasBacklog { server?.isThrottled = true }
@@ -131,29 +134,17 @@ extension Session {
         let verdict: RouteBoard.Verdict = board.verdict(target)
         (revision, isOwnPrimary) = (verdict.revision, verdict.isOwnPrimary)
         updatePassage(verdict: verdict)
-        actsWhenIdle = verdict.isDrained || verdict.fate == .waits || (move != nil && passage != nil)
-        if let move, move.isParked { return judgeParked(move, verdict: verdict) }
+        actsWhenIdle = verdict.isDrained || verdict.fate == .waits || passage != nil
+        if let parked = move?.parked { return parked.judge(verdict) }
         if case .goes(let reason, let why) = verdict.fate { return cut(reason, passage?.refusal ?? .roleChange(why)) }
         guard phase == .relaying, move?.reading == nil, let server else { return }
         guard !server.hasInputEnded else { return passClient() }
         if verdict.isDrained, relay.isIdle { return cut(.drain, .draining("server \"\(target.backend.node)\" is drained")) }
         // Only idle sessions wait: one inside a transaction must be able to end it.
         isPaused = verdict.fate == .waits && relay.isIdle
-        if let switchover = verdict.switchover {
-            move?.logIn(for: switchover)
-            if relay.isIdle, move?.prepare(for: switchover, isPaused: isPaused, server: server) == true {
-                client.sink = nil
-                if let move, move.isParked { judgeParked(move, verdict: verdict) }
-                return
-            }
-        } else {
-            move?.reset()
-            if relay.isIdle, let forecast = passage?.forecast.take() {
-                client.sink = nil
-                return forecast(server)
-            }
-        }
-        if isPaused { client.sink = nil } else { passClient() }
+        if move?.takesOver(server: server, verdict: verdict) == true { return }
+        if verdict.switchover == nil, relay.isIdle, let forecast = passage?.forecast.take() { return forecast(server) }
+        if isPaused || host.stageWatch.pausesEarly(self) { client.sink = nil } else { passClient() }
     }
 
     /// Whether the switchover still has a reason to wait for this session (PX14).
@@ -161,7 +152,7 @@ extension Session {
         // Nobody can tell when a stream of replication or an opaque session is between transactions.
         guard target?.asPrimary == true, startup?.replication == StartupMessage.Replication.none else { return false }
         guard server?.hasInputEnded != true else { return false }
-        if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.isBusyOnServer == true)) }
+        if isHolding { return phase == .login || (phase == .relaying && (!isPaused || move?.reading != nil)) }
         return phase == .relaying && move?.isPreparing == true
     }
 
@@ -172,6 +163,7 @@ extension Session {
         if verdict.switchover != nil || verdict.holdingSwitchover != nil {
             passage = passage ?? SwitchoverPassage(session: self)
             if let id = verdict.holdingSwitchover { passage?.heldBy = id }
+            passage?.noteActivity()
         } else if let passage, verdict.fate == .stays, server != nil {
             passage.heldBy = nil
             if passage.forecast == nil, move?.reading == nil { self.passage.take()?.finish(.unaffected) }
@@ -184,48 +176,5 @@ extension Session {
         passage = passage ?? SwitchoverPassage(session: self)
         passage?.forecast = forecast
         judgeRelay()
-    }
-
-    private func leaveParkedServer() {
-        closeServer()
-        move?.serverWasLeft()
-        judgeRelay()
-    }
-
-    private func judgeParked(_ move: SessionMove, verdict: RouteBoard.Verdict) {
-        if server != nil {
-            if case .goes = verdict.fate { return leaveParkedServer() }
-            if verdict.fate == .waits, move.isSuccessorReady, let server { move.terminate(server) }
-            guard verdict.fate == .stays else { return }
-            // The switchover was undone before the primary stopped.
-            guard !move.hasTerminatedServer else { return leaveParkedServer() }
-            move.reset()
-            return beginRelay()
-        }
-        if let primary = verdict.primary { return move.advance(to: primary) }
-        // A failover may lose commits that this client has seen, so it must notice.
-        if verdict.switchover == nil { moveFailed("the switchover has become a failover") }
-    }
-
-    func move(to successor: Successor) {
-        guard case .to(let next) = board.route(port, client: address, excluding: []) else { return }
-        guard next.backend == successor.backend, let server = successor.detach() else {
-            return board.release(next, port: port, client: address)
-        }
-        if let target { board.release(target, port: port, client: address) }
-        join(server, target: next)
-        cancelKeys.current = successor.login?.cancelKey ?? []
-        board.setCurrentCancelKey(cancelKeys.current, for: cancelKeys.original)
-        passage.take()?.finish(.moved)
-        if let announcement = move?.noteHandOver(to: successor) { client.write(ByteBuffer(messages: [announcement])) }
-        move?.reset()
-        // No lease is asked for the old server's sake.
-        isOwnPrimary = false
-        beginRelay()
-    }
-
-    func moveFailed(_ reason: String) {
-        passage?.failure = reason
-        cut(.epoch, .notMoved(reason))
     }
 }

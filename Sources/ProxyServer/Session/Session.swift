@@ -160,13 +160,12 @@ final class Session {
         leaveServer()
         // The table that has ended a wait may be the first to say that TLS ends here.
         if case .passThrough = request, phase == .holding, case .terminate = board.encryption(for: address) { return beginAnew() }
+        if board.consumers.refuses(login: startup, on: board) { return refuse(.cutOff) }
         switch board.route(port, client: address, excluding: failed) {
         case .to(let target):
-            phase = .connecting
-            self.target = target
-            let attempt = ServerAttempt(session: self, target: target)
-            self.attempt = attempt
-            attempt.start()
+            (phase, self.target) = (.connecting, target)
+            attempt = ServerAttempt(session: self, target: target)
+            attempt?.start()
         case .hold: hold()
         // PX3: the cluster needs a few seconds to notice that its primary is gone.
         case .primaryFailed:
@@ -180,14 +179,15 @@ final class Session {
 
     /// PX3: waits for a server that can take the session.
     private func hold() {
-        phase = .holding
-        failed = []
+        (phase, failed) = (.holding, [])
         timer?.cancel()
-        guard heldSince == nil else { return }
-        heldSince = .now
-        host.note(.held(port))
-        let limit: Duration = board.holdLimit
-        holdTimer = host.loop.schedule(after: limit) {
+        guard holdTimer == nil else { return }
+        let since: ContinuousClock.Instant = heldSince ?? .now
+        if exchange(&heldSince, with: since) == nil { host.note(.held(port)) }
+        let limit: Duration = board.consumers.holdLimit(for: startup, on: board)
+        holdTimer = host.loop.schedule(after: max(.zero, limit - since.duration(to: .now))) {
+            // An attempt that is under way goes on. If it fails, the session is refused at once.
+            guard self.phase == .holding else { return self.holdTimer = nil }
             self.host.note(.routingFailed(self.port, .noBackend, backend: nil))
             self.refuse(self.board.holdOver(after: limit))
         }
@@ -195,7 +195,7 @@ final class Session {
 
     func endHold(resumed: Bool) {
         guard let since = exchange(&heldSince, with: nil) else { return }
-        holdTimer?.cancel()
+        holdTimer.take()?.cancel()
         host.note(.holdEnded(.now - since, resumed: resumed))
     }
 
@@ -212,6 +212,7 @@ final class Session {
     // MARK: a new table (PX1)
 
     func tableChanged() {
+        gate?.noteSlotReaders()
         switch phase {
         case .startup, .ended: break
         case .holding: route()

@@ -5,7 +5,8 @@ import NIOPosix
 /// A server that speaks as much of PostgreSQL's protocol as the proxy can see.
 ///
 /// Queries: `who` answers its name; `half` begins an answer; `begin` leaves a transaction open; `silent` gets no answer; `bulk N` answers with N
-/// bytes; `shut` closes the sending direction; `die` closes without a word; `deaf` stops reading for good.
+/// bytes; `shut` closes the sending direction; `die` closes without a word; `deaf` stops reading for good;
+/// `stream` begins a stream of changes with a keepalive.
 struct FakePostgres: Sendable {
     struct Record: Sendable {
         var sessions = 0
@@ -134,6 +135,7 @@ private final class FakeSession: ChannelInboundHandler {
         case "bulk":
             let count = Int(query.dropFirst(5)) ?? 0
             out.writeBytes(Wire.message("d", Array(repeating: 7, count: count)) + Wire.ready("I"))
+        case "stream": out.writeBytes(Wire.copyBoth + Wire.keepalive(position: 77))
         case "shut": return context.close(mode: .output, promise: nil)
         case "die": return context.close(promise: nil)
         case "deaf":
@@ -166,6 +168,10 @@ enum Wire {
         int32(12 + keyLength) + int32(80_877_102) + int32(4711) + Array(repeating: 9, count: keyLength)
     }
     static func query(_ text: String) -> [UInt8] { message("Q", Array(text.utf8) + [0]) }
+    static let copyBoth: [UInt8] = message("W", [0, 0, 0])
+    static func keepalive(position: UInt8, asksForReply: Bool = false) -> [UInt8] {
+        message("d", [UInt8(ascii: "k"), 0, 0, 0, 0, 0, 0, 0, position] + Array(repeating: 0, count: 8) + [asksForReply ? 1 : 0])
+    }
     static let terminate: [UInt8] = message("X", [])
 
     /// The fields of an ErrorResponse at the end of `bytes`, by field letter.

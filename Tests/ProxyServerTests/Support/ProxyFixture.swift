@@ -17,6 +17,7 @@ struct ProxyFixture: Sendable {
 
     static func run(
         servers count: Int = 2, encryptionAnswer: String = "N", roles: [String: RoleCredentials] = [:],
+        roleSource: RoleDirectory.Source? = nil,
         suspensionTimeout: Duration = .zero, commits: @escaping CommitMonitor.Source = { $1(.unsupported) },
         settings change: (inout ProxySettings) -> Void = { _ in },
         _ body: @Sendable (ProxyFixture) async throws -> Void
@@ -29,6 +30,8 @@ struct ProxyFixture: Sendable {
         // All clients of a test have one address.
         settings.sessionsTogether = 0
         settings.threads = 2
+        // The fake servers have no TLS.
+        settings.tlsMode = .passthrough
         change(&settings)
         let events = Watched<[ProxyEvent]>([])
         let deadline = Watched(true)
@@ -38,11 +41,13 @@ struct ProxyFixture: Sendable {
             if !isOpen { refusedReads.update { $0 += 1 } }
             return isOpen
         }
+        let known: RoleDirectory.Source = { question, answer in answer(roles[question.role]) }
         let proxy = ProxyServer(
             settings: settings, deadline: isBeforeDeadline, suspensionTimeout: { suspensionTimeout },
-            roles: { question, answer in answer(roles[question.role]) }, commits: commits,
+            roles: roleSource ?? known, commits: commits,
             observer: { event in events.update { $0.append(event) } })
         try proxy.configure(settings)
+        proxy.setAccess(try openAccess())
         proxy.listen(on: try Listener.open(settings))
         let fixture = ProxyFixture(proxy: proxy, servers: servers, events: events, deadline: deadline, refusedReads: refusedReads)
         do {
@@ -64,6 +69,12 @@ struct ProxyFixture: Sendable {
                 continuation.resume()
             }
         }
+    }
+
+    /// Rules that admit everybody, for more nodes than any test has.
+    static func openAccess() throws -> [NodeName: ServerAccess] {
+        let access = try ServerAccess(text: "host all,replication all all trust", tls: .clusterCertificate)
+        return Dictionary(uniqueKeysWithValues: (1...9).map { (name($0), access) })
     }
 
     static func name(_ number: Int) -> NodeName {
