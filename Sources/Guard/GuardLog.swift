@@ -36,6 +36,7 @@ struct GuardLog {
         if status.lastExit?.cause == .fenced, before.lastExit == nil, before.state == .stopping {
             lines.append(("guard.stop_forced", "reason=\"the fast shutdown did not end in time; the next start runs crash recovery\""))
         }
+        lines += status.sendersEnded(since: before).map { (event: "guard.sender_ended", facts: "receiver=\($0)") }
         if status.state != before.state, status.state != .fencing {
             lines.append(
                 ("guard.state", "state=\(status.state.rawValue) \(token)" + (status.fenceReason.map { " reason=\"\($0)\"" } ?? "")))

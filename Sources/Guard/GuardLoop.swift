@@ -121,7 +121,7 @@ final class GuardLoop {
         case .watchdog: hearWatchdog()
         case .shutdown:
             guard pgb_timerfd_drain(shutdown.timer) == 1, core.status.state == .stopping, processes.postmaster > 0 else { return }
-            if let bytes: UInt64 = shutdown.sample(postmaster: processes.postmaster) { feed(.checkpointAdvanced(bytes: bytes)) }
+            for input in shutdown.sample(postmaster: processes.postmaster, status: core.status) { feed(input) }
         case .idleTimer:
             guard pgb_timerfd_drain(idleTimer) == 1, connection == nil, core.isIdle else { return }
             GuardLog.write("guard.idle")
@@ -147,7 +147,7 @@ final class GuardLoop {
         }
         let status = core.status
         tellOfWatchdog(before)
-        if status.state == .stopping, before.state != .stopping { shutdown.start() }
+        if status.state == .stopping, before.state != .stopping { shutdown.start(wasWritable: before.mayBeWritable) }
         for (event, facts) in GuardLog.changes(from: before, to: status) { tell(event, facts) }
     }
 
@@ -159,8 +159,7 @@ final class GuardLoop {
         case .takeCustody(let pid): takeCustody(of: pid)
         case .identifyStranger: pending.append(.strangerIdentified(processes.stranger()))
         case .signalPostmaster(let signal): send(signal)
-        case .sweep(let kill):
-            pending.append(.sweepResult(processesLeft: processes.sweep(signal: kill ? SIGKILL : 0)))
+        case .sweep(let kill): pending.append(.sweepResult(processesLeft: kill ? processes.killAll() : processes.sweep(signal: 0)))
         case .suspendProcesses: pending.append(.suspensionResult(running: processes.sweep(signal: SIGSTOP)))
         case .resumeProcesses: _ = processes.sweep(signal: SIGCONT)
         case .watchdog(let order): watchdog.obey(order)
@@ -191,7 +190,7 @@ final class GuardLoop {
         case .stop: processes.signal(SIGSTOP)
         case .kill: processes.signal(SIGKILL)
         case .reload: processes.signal(SIGHUP)
-        case .terminateBackends: _ = processes.sweep(signal: SIGTERM, sparePostmaster: true)
+        case .terminateBackends: pending += shutdown.terminateBackends(postmaster: processes.postmaster)
         case .promoteFileAndUSR1:
             let helper = processes.promote()
             if helper > 0 { helpers.append(helper) }
@@ -360,6 +359,9 @@ final class GuardLoop {
                     order, standbySignal: Files.isReachable(spec.dataDirectory + "/standby.signal"),
                     processes: countProcesses(of: spec)))
         case .adopt(let request) where processes.postmaster == 0: adopt(order, request)
+        case .stop(_, let plan?):
+            feed(.order(order))
+            if core.status.state == .stopping, processes.postmaster > 0 { shutdown.adopt(plan: plan, postmaster: processes.postmaster) }
         default:
             feed(.order(order))
         }

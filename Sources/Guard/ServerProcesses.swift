@@ -7,6 +7,9 @@ import Host
 ///
 /// No call touches the data directory except `canonical`, which is called before a server runs (D6).
 struct ServerProcesses {
+    /// Limit: so many passes in a row may look only at the witness, which may be a process that cannot be killed.
+    private static let maximumShortPasses: Int = 10
+
     private(set) var dataDirectory: String
     private(set) var postmaster: Int32 = 0
     private(set) var pidfd: Int32 = -1
@@ -14,6 +17,9 @@ struct ServerProcesses {
     /// It was taken over: it is no child of this process, so its end shows only in its pidfd.
     private(set) var isAdopted = false
     private let inProcess: Bool
+    /// A dying process. While it is left, a scan of all processes would confirm nothing, and only take a processor from the dying.
+    private var witness: Int32 = 0
+    private var shortPasses: Int = 0
 
     init(dataDirectory: String, inProcess: Bool) {
         self.dataDirectory = ServerProcesses.canonical(dataDirectory)
@@ -84,22 +90,41 @@ struct ServerProcesses {
     }
 
     /// One pass over all processes (LE11): how many belong to the server. `signal` 0 only counts.
-    func sweep(signal: Int32, sparePostmaster: Bool = false) -> Int {
-        ServerProcesses.sweep(
-            dataDirectory: dataDirectory, programName: programName, postmaster: postmaster,
-            reaper: inProcess ? 0 : getpid(), signal: signal, sparePostmaster: sparePostmaster)
+    func sweep(signal: Int32) -> Int {
+        var none: Int32 = 0
+        return sweep(signal: signal, witness: &none)
     }
 
-    static func sweep(
-        dataDirectory: String, programName: String = "postgres", postmaster: Int32 = 0, reaper: Int32 = 0,
-        signal: Int32, sparePostmaster: Bool = false
+    /// A pass with SIGKILL. Only a scan of all processes returns 0.
+    mutating func killAll() -> Int {
+        var next: Int32 = shortPasses < Self.maximumShortPasses ? witness : 0
+        let before: Int32 = next
+        let count: Int = sweep(signal: SIGKILL, witness: &next)
+        (witness, shortPasses) = (next, next != 0 && next == before ? shortPasses + 1 : 0)
+        return count
+    }
+
+    private func sweep(signal: Int32, witness: inout Int32) -> Int {
+        ServerProcesses.sweep(
+            dataDirectory: dataDirectory, programName: programName, postmaster: postmaster, reaper: inProcess ? 0 : getpid(),
+            signal: signal, witness: &witness)
+    }
+
+    static func sweep(dataDirectory: String, programName: String = "postgres", postmaster: Int32 = 0, signal: Int32) -> Int {
+        var none: Int32 = 0
+        return sweep(
+            dataDirectory: dataDirectory, programName: programName, postmaster: postmaster, reaper: 0, signal: signal, witness: &none)
+    }
+
+    private static func sweep(
+        dataDirectory: String, programName: String, postmaster: Int32, reaper: Int32, signal: Int32, witness: inout Int32
     ) -> Int {
         dataDirectory.withCString { directory in
             programName.withCString { program in
                 var request = pgb_sweep_request(
-                    data_directory: directory, program: program, postmaster: postmaster, reaper: reaper,
-                    signal: signal, spare_postmaster: sparePostmaster ? 1 : 0)
+                    data_directory: directory, program: program, postmaster: postmaster, reaper: reaper, signal: signal, witness: witness)
                 let count = pgb_sweep(&request)
+                witness = request.witness
                 // Unknown is not none: without /proc nothing is ever confirmed.
                 return count < 0 ? 1 : Int(count)
             }

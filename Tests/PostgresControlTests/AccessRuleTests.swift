@@ -22,6 +22,12 @@ struct AccessRuleTests {
                 #expect(await node.adapter.access.credentials(of: "bob")?.secret?.revealed.hasPrefix("md5") == true)
                 #expect(
                     await node.adapter.access.credentials(of: "' OR true") == RoleCredentials(secret: nil, isExpired: false, memberOf: []))
+                let access: ServerAccessControl = node.adapter.access
+                await withTaskGroup(of: Void.self) { group in
+                    for (role, count) in (1...100).flatMap({ _ in [("alice", 2), ("bob", 1), ("\",\\{", 0), ("日本", 0)] }) {
+                        group.addTask { #expect(await access.credentials(of: role)?.memberOf.count == count) }
+                    }
+                }
                 var generator: RuleGenerator = RuleGenerator(
                     seed: 1,
                     addresses: [
@@ -74,6 +80,39 @@ struct AccessRuleTests {
         }
     }
 
+    @Test func `only a loaded edit of the current version is offered to the cluster`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let (node, access): (TestNode, ServerAccessControl) = (nodes[0], nodes[0].adapter.access)
+                let (file, first): (String, String) = (node.input.dataDirectory + "/pg_hba.conf", "local all all peer\n")
+                try await node.bootstrap()
+                _ = try await node.install(first, version: 1)
+                #expect(try access.loadedEdit(of: TestNode.order(first, version: 1)) == nil && access.facts?.version == 1)
+                try DurableFiles.write((try Files.read(file) ?? "") + "host all eve all reject\n", to: file)
+                #expect(try access.loadedEdit(of: TestNode.order(first, version: 1)) == nil)
+                #expect(node.server.query("SELECT pg_reload_conf()") == "t")
+                #expect(await Eventually.holds { await node.adapter.facts().server != nil && access.current?.lines.hba.count == 2 })
+                #expect(try access.loadedEdit(of: TestNode.order(first, version: 1))?.hba == first + "host all eve all reject\n")
+                #expect(try access.loadedEdit(of: TestNode.order(first, version: 2)) == nil)
+            }
+        }
+    }
+
+    @Test func `AG17 an adopted server's replication role keeps its password`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node: TestNode = nodes[0]
+                try await node.bootstrap()
+                #expect(node.server.query("ALTER ROLE pgbastion_rewind RENAME TO other; ALTER ROLE replicator PASSWORD 'x'") != nil)
+                try DurableFiles.remove(node.input.secretsFile)
+                let question: String = "SELECT rolpassword FROM pg_authid WHERE rolname = 'replicator'"
+                let before: String? = node.server.query(question)
+                await #expect(throws: BastionError.self) { try await node.adapter.worker.roles.ensureRoles() }
+                #expect(before != nil && node.server.query(question) == before)
+            }
+        }
+    }
+
     @Test func `rotated passwords keep the stream, and let it reconnect`() async {
         await #expect(processExitsWith: .success) {
             try await withNodes("node-1", "node-2") { nodes in
@@ -106,7 +145,7 @@ struct AccessRuleTests {
 extension TestNode {
     fileprivate static func order(_ hba: String, version: UInt64) -> AccessOrder {
         let text: AccessText = AccessText(hba: AuthFile.normalized(hba), ident: nil)
-        return AccessOrder(isEnforced: true, rules: AccessRulesRecord(text: text, version: version, updatedAt: 0, updatedBy: "test"))
+        return AccessOrder(rules: AccessRulesRecord(text: text, version: version, updatedAt: 0, updatedBy: "test"), hasOldProxy: false)
     }
 
     /// - Returns: What the node then reports to be in force.

@@ -9,28 +9,12 @@ import Waiting
 @testable import PostgresControl
 
 @Suite(.serialized) struct ArchiveMonitoringTests {
-    /// Abridged from pgBackRest 2.45: a backup of this cluster (7), and a newer one of another cluster in a second repository.
-    private static let twoClusters: String = """
-        [{"backup":[{"database":{"id":1,"repo-key":1},"label":"20260217-010000F","timestamp":{"start":90,"stop":100}},\
-        {"database":{"id":1,"repo-key":2},"label":"20260217-020000F","timestamp":{"start":190,"stop":200}}],\
-        "db":[{"id":1,"repo-key":1,"system-id":7,"version":"15"},{"id":1,"repo-key":2,"system-id":7588123456789012345,"version":"15"}],\
-        "status":{"code":0,"message":"ok"}}]
+    /// Abridged from pgBackRest 2.45.
+    private static let info: String = """
+        [{"backup":[{"database":{"id":1,"repo-key":1},"label":"20260217-010000F","type":"full","timestamp":{"start":90,"stop":100}}],\
+        "db":[{"id":1,"repo-key":1,"system-id":7,"version":"15"}],"repo":[{"key":1,"status":{"code":0,"message":"ok"}}]}]
         """
     private static let first: DataBackupFacts = DataBackupFacts(newest: .init(label: "20260217-010000F", finishedAt: 100))
-
-    @Test func `only a backup of this cluster counts, and an unreadable repository is not an empty one`() throws {
-        #expect(try PgBackRestInfo.facts(json: Self.twoClusters, systemIdentifier: 7) == Self.first)
-        #expect(try PgBackRestInfo.facts(json: Self.twoClusters, systemIdentifier: 7_588_123_456_789_012_345).newest?.finishedAt == 200)
-        #expect(try PgBackRestInfo.facts(json: Self.twoClusters, systemIdentifier: 8) == DataBackupFacts())
-        let empty = #"[{"backup":[],"db":[],"status":{"code":1,"message":"missing stanza path"}}]"#
-        #expect(try PgBackRestInfo.facts(json: empty, systemIdentifier: 7) == DataBackupFacts())
-        let unreadable = """
-            [{"backup":[],"db":[],"repo":[{"status":{"code":1,"message":"missing stanza path"}},\
-            {"status":{"code":99,"message":"[FormatError]"}}],"status":{"code":4,"message":"different across repos"}}]
-            """
-        #expect(try PgBackRestInfo.facts(json: unreadable, systemIdentifier: 7) == DataBackupFacts(error: "[FormatError]"))
-        #expect(throws: BastionError.self) { try PgBackRestInfo.facts(json: "stanza: main", systemIdentifier: 7) }
-    }
 
     @Test func `pgBackRest is asked again as soon as a backup has finished, and never waited for long`() async throws {
         let directory = TestDirectory("pgb")
@@ -45,18 +29,19 @@ import Waiting
             try "#!/bin/sh\n\(script)\n".write(toFile: program + ".text", atomically: false, encoding: .utf8)
             try #require(system("install \(program).text \(program) && touch \(input.ownDirectory)/data-backup-finished") == 0)
         }
+        let path = RecoveryPath(timeline: TimelineID(1), history: [])
         let poller = DataBackupPoller(input: input)
-        #expect(await poller.pollIfDue(subject)?.error?.contains("No such file") == true)
-        try finishBackup(thenAnswering: "echo '\(Self.twoClusters)'")
-        #expect(await poller.pollIfDue(subject) == Self.first)
-        #expect(await poller.pollIfDue(subject) == nil)
+        #expect(await poller.pollIfDue(subject, on: path)?.error?.contains("No such file") == true)
+        try finishBackup(thenAnswering: "echo '\(Self.info)'")
+        #expect(await poller.pollIfDue(subject, on: path) == Self.first)
+        #expect(await poller.pollIfDue(subject, on: path) == nil)
 
         try finishBackup(thenAnswering: "echo 'ERROR: [029]: outside of section at line 1: repo1-cipher-pass=hunter2' >&2; exit 29")
-        let error = await poller.pollIfDue(subject)?.error
+        let error = await poller.pollIfDue(subject, on: path)?.error
         #expect(error == "ERROR: [029]: outside of section at line 1: repo1-cipher-pass=\(Redactor.mark)")
 
         try finishBackup(thenAnswering: "sleep 600")
-        let hung = await DataBackupPoller(input: input, timeout: .milliseconds(100)).pollIfDue(subject)
+        let hung = await DataBackupPoller(input: input, timeout: .milliseconds(100)).pollIfDue(subject, on: path)
         #expect(hung == DataBackupFacts(error: "pgbackrest did not answer within 100ms"))
     }
 

@@ -19,7 +19,7 @@ struct CopyMethodTests {
                 var slow = archive.method("slow", "sleep 60")
                 slow.timeLimit = .seconds(1)
                 replica.input.copyMethods = [
-                    archive.method("broken", "echo \"cannot log in with $2\" >&2; exit 3", "--password=hunter22"), slow,
+                    archive.method("broken", "echo \"no $2 for you\" >&2; exit 3", "--password=hunter22"), slow,
                     archive.method("foreign", "cp -a \(archive.folder)/foreign/. \"$1\""),
                     archive.method("half", "mkdir \"$1/base\""),
                     archive.method("good", "test \"$PGBASTION_PORT\" = \(primary.server.port) && cp -a \(archive.folder)/backup/. \"$1\""),
@@ -28,7 +28,7 @@ struct CopyMethodTests {
                 let last = try #require(seen.all.last?.progress)
                 #expect(last.method == "good" && last.phase == "complete")
                 let reasons = [
-                    "cannot log in with --password=(hidden)", "did not end within 1s", "another cluster", "\"PG_VERSION\" is missing",
+                    "no !redacted for you", "did not end within 1s", "another cluster", "\"PG_VERSION\" is missing",
                 ]
                 let told = last.failedMethods ?? []
                 #expect(told.count == reasons.count && zip(told, reasons).allSatisfy { $0.contains($1) }, "\(told)")
@@ -89,7 +89,7 @@ struct CopyMethodTests {
                 guard case .failed(let error) = failed else { throw BastionError(.failed, "a target in the future was reached") }
                 #expect(error.detail?.contains("recovery ended before configured recovery target was reached") == true, "\(error)")
                 // The way that keeps every commit comes first, and the other states its condition and its cost.
-                let advice = /pg_wal.*pgbastion archive push.*Only if no node has more WAL.*an earlier one.*discards every commit/
+                let advice = /pg_wal.*pgbastion archive push.*Only if no node has more WAL.*`latest`.*an earlier one.*discards every commit/
                 #expect(error.code == .notFound && error.detail?.contains("redo done at") == true, "\(error)")
                 #expect(error.hint?.contains(advice) == true, "\(error)")
                 #expect(await new.adapter.facts().dataDirectory == .missing)

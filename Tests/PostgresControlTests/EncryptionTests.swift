@@ -97,14 +97,6 @@ struct EncryptionTests {
                 let node = nodes[0]
                 try await node.bootstrap()
                 #expect(node.server.query("SHOW ssl") == "on")
-                // What the proxy tells clients follows at once, before our own settings do.
-                #expect(await node.adapter.facts().server?.encryption?.isForMembers == true)
-                let file = "\(node.input.dataDirectory)/postgresql.conf"
-                let text = try Files.read(file) ?? ""
-                try DurableFiles.update("ssl = on\n" + text, at: file)
-                #expect(node.server.query("SELECT pg_reload_conf()") == "t")
-                #expect(await Eventually.holds { await node.adapter.facts().server?.encryption?.isForMembers == nil })
-                try DurableFiles.update(text, at: file)
                 try await node.perform(.applySettings(node.settings(parameters: ["ssl": "off"])))
                 #expect(node.server.query("SHOW ssl") == "off")
                 #expect(await node.adapter.facts().server?.encryption == EncryptionFacts(isOn: false))
@@ -151,7 +143,11 @@ struct EncryptionTests {
         var endpoint = PostgresEndpoint(node: node, host: "h", port: 1)
         func mode() -> [String: String] { Dictionary(uniqueKeysWithValues: ConnectionText.security(endpoint, input)) }
         #expect(mode() == ["sslmode": "prefer"])
-        endpoint.demandsTLS = true
+        endpoint.isOutside = true
+        #expect(mode()["sslmode"] == "require" && mode()["channel_binding"] == "require")
+        input.upstreamSSLMode = "disable"
+        #expect(mode() == ["sslmode": "disable"])
+        (endpoint.isOutside, endpoint.demandsTLS) = (false, true)
         #expect(mode()["sslmode"] == "require" && mode()["channel_binding"] == "require")
         input.sslMode = "verify-full"
         #expect(mode() == ["sslmode": "verify-full"])

@@ -64,6 +64,54 @@ struct ReadinessCheckTests {
         }
     }
 
+    @Test func `SE13 one database of each locale is compared before the others`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                for database in ["older", "newer", "other TEMPLATE template0 LC_COLLATE 'C'"] {
+                    try #require(node.server.query("CREATE DATABASE \(database)") != nil)
+                }
+                let query = DependencyQuery(version: try #require(DataDirectory.version(node.input.dataDirectory)))
+                let sessions = DatabaseSessions(parameters: LocalConnection.parameters(node.input))
+                let tables: [SQLTable] = try await sessions.run(query.clusterBatch, in: nil, purpose: "list the databases")
+                #expect(tables[1].column == ["postgres", "other", "older", "newer"])
+            }
+        }
+    }
+
+    @Test func `SE13 a named collation in use whose version has changed is reported until it is refreshed`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                try #require(node.server.query("CREATE COLLATION aged (provider = icu, locale = 'en', version = '1')") != nil)
+                try #require(node.server.query("CREATE TABLE people (name text COLLATE aged PRIMARY KEY)") != nil)
+                func stale() async -> [String]? {
+                    guard let server = await node.adapter.facts().server else { return nil }
+                    return await DependencyReader(input: node.input).read(server: server)?.staleCollations
+                }
+                #expect(await stale()?.map { $0.hasSuffix("aged REFRESH VERSION") } == [true])
+                try #require(node.server.query("ALTER COLLATION aged REFRESH VERSION") != nil)
+                #expect(await stale() == [])
+            }
+        }
+    }
+
+    @Test func `AG28 the unlogged data of a server that is found shut down is reported`() async {
+        await #expect(processExitsWith: .success) {
+            try await withNodes("node-1") { nodes in
+                let node = nodes[0]
+                try await node.bootstrap()
+                try #require(node.server.query("CREATE UNLOGGED TABLE carts AS SELECT 1") != nil)
+                let file: String = try #require(node.server.query("SELECT pg_relation_filepath('carts')"))
+                node.server.stop()
+                let restarted = PostgresServer(node.input)
+                #expect(await Eventually.holds { await restarted.facts().readiness?.unloggedRelations == [file] })
+            }
+        }
+    }
+
     @Test func `a new session that fails is found although the open ones work, and secrets in settings are not reported`() async {
         await #expect(processExitsWith: .success) {
             try await withNodes("node-1") { nodes in

@@ -164,15 +164,27 @@ struct TextTests {
             ArchiveCommand.expanded("cp %p /a/%f 100%% %x", path: "pg_wal/1", file: "1") == "cp pg_wal/1 /a/1 100% %x")
     }
 
+    @Test(arguments: [
+        ("server does not support SSL, but SSL was required", "postgresql.upstream_sslmode to disable"),
+        ("channel binding required but not supported by server's authentication request", "postgresql.upstream_sslmode to require"),
+        ("Connection refused", "Connection refused"),
+    ])
+    func `an upstream without TLS or SCRAM is told with the key that allows it`(reason: String, ending: String) throws {
+        var endpoint = PostgresEndpoint(node: try #require(NodeName("upstream")), host: "db", port: 5432, isOutside: true)
+        #expect(ConnectionText.explained(reason, of: endpoint).hasSuffix(ending))
+        endpoint.isOutside = false
+        #expect(ConnectionText.explained(reason, of: endpoint) == reason)
+    }
+
     @Test func `the command line of a standby is not smaller than the WAL it replays`() throws {
         let control = try ControlData(sampleControlData)
         #expect(control.file.state == .shutDownInRecovery && control.minimumSettings["max_connections"] == 250)
         var input = self.input()
         input.commandLineSettings = ["max_connections": "50", "shared_buffers": "1GB"]
         let layout = ConfigurationLayout(input, major: 15)
-        let standby = PostmasterCommand(input: input, layout: layout, control: control)
+        let standby = PostmasterCommand(input: input, version: PostgresVersion(major: 15), layout: layout, control: control)
         #expect(standby.arguments.contains("max_connections=250") && standby.arguments.contains("shared_buffers=1GB"))
-        let primary = PostmasterCommand(input: input, layout: layout, control: nil)
+        let primary = PostmasterCommand(input: input, version: PostgresVersion(major: 15), layout: layout, control: nil)
         #expect(primary.arguments.contains("max_connections=50"))
     }
 
@@ -182,15 +194,16 @@ struct TextTests {
         var input = self.input()
         input.dataDirectory = directory.path
         let layout = ConfigurationLayout(input, major: 15)
-        func level(_ control: ControlData? = nil, hasLogicalSlots: Bool = false) -> String? {
+        func level(_ control: ControlData? = nil, hasLogicalSlots: Bool = false, major: Int = 15) -> String? {
             let own = OperatorSettings.commandLineValues(layout: layout, input: input)
             let command = PostmasterCommand(
-                input: input, layout: layout, control: control, adopted: AdoptedConfiguration.settings(nil, own: own),
-                hasLogicalSlots: hasLogicalSlots)
+                input: input, version: PostgresVersion(major: major), layout: layout, control: control,
+                adopted: AdoptedConfiguration.settings(nil, own: own), hasLogicalSlots: hasLogicalSlots)
             return command.arguments.first { $0.hasPrefix("wal_level=") }
         }
         #expect(level() == "wal_level=replica")
-        #expect(level(hasLogicalSlots: true) == "wal_level=logical")
+        #expect(level(hasLogicalSlots: true, major: 18) == "wal_level=logical")
+        #expect(level(hasLogicalSlots: true, major: 19) == "wal_level=replica")
         #expect(level(try ControlData(sampleControlData.replacing("replica\n", with: "logical\n"))) == "wal_level=logical")
         try DurableFiles.write("wal_level = minimal\ninclude 'more.conf'\n", to: layout.configFile)
         #expect(level() == "wal_level=replica")

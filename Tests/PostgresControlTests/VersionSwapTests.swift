@@ -63,6 +63,12 @@ import Testing
         #expect(try UpgradeChecker.fileProblem(to: 18, input: input)?.contains("Patroni") == true)
     }
 
+    @Test func `AG27 a WAL directory inside the data directory refuses an upgrade`() throws {
+        defer { directory.remove() }
+        try makeCluster(at: input.dataDirectory, wal: input.dataDirectory + "/wal", major: 15)
+        #expect(try UpgradeChecker.fileProblem(to: 18, input: input)?.contains("inside the data directory") == true)
+    }
+
     @Test(arguments: 0...2)
     func `AG27 the old data directory comes back from every stage`(completed: Int) throws {
         defer { directory.remove() }

@@ -4,12 +4,13 @@ import Host
 
 /// What the cluster wants of a server's access rules.
 package struct AccessOrder: Sendable, Hashable {
-    var isEnforced: Bool
+    /// A member's proxy shows no certificate; nil: not known.
+    var hasOldProxy: Bool?
     var text: AccessText?
     var mark: String?
 
-    package init(isEnforced: Bool, rules: AccessRulesRecord?) {
-        self.isEnforced = isEnforced
+    package init(rules: AccessRulesRecord?, hasOldProxy: Bool?) {
+        self.hasOldProxy = hasOldProxy
         text = rules?.text
         mark = rules.flatMap { $0.text?.mark(version: $0.version) }
     }

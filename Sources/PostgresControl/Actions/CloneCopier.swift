@@ -49,7 +49,9 @@ actor CloneCopier: ServerComponent {
         let source = try await SourceServer(endpoint: job.source, input: input).history()
         tool.values[.host] = [job.source.host]
         tool.values[.port] = ["\(job.source.port)"]
-        try await mapTablespaces(of: job, for: &tool)
+        var plan = RestorePlan(method: method)
+        plan.timeline = "\(source.timeline)"
+        try mapTablespaces(of: job, in: try await BackupCatalog.backup(for: plan, of: source.system, tool: tool), for: &tool)
         if let bytes = job.copyBytes { reporter.noteTotal(bytes) }
         try await tool.run(reporter: reporter) { watcher.mayGoOn() }
         for disk in job.disks { try arrange(disk, tool) }
@@ -66,9 +68,9 @@ actor CloneCopier: ServerComponent {
     }
 
     /// Every tablespace of the backup goes to a new directory, never over the data that the copy is to replace.
-    private func mapTablespaces(of job: CloneJob, for tool: inout CopyTool) async throws(BastionError) {
+    private func mapTablespaces(of job: CloneJob, in backup: BackupCatalog.Backup?, for tool: inout CopyTool) throws(BastionError) {
         let disks = job.disks.filter { $0.sourcePath != nil }
-        guard let backup = try await BackupCatalog.backup(for: RestorePlan(method: tool.method), tool: tool) else {
+        guard let backup else {
             if !tool.method.mapsTablespaces { try tool.requireUnoccupied(disks.compactMap(\.sourcePath) + disks.map(\.place.path)) }
             for disk in disks { try tool.map(oid: Paths.name(of: disk.place.name), name: nil, to: disk.copy) }
             return

@@ -73,10 +73,11 @@ actor ConfigurationKeeper: ServerComponent {
         if mark == nil, input.managesHBA { configuration.mark = try files.appliedMark() }
         if let text = order?.text { try files.keepCopies(before: text) }
         // First, so that a file from before a downgrade is never included. A staged copy gets its own before it starts.
-        if DataDirectory.version(input.dataDirectory) != nil, try layout == self.layout() {
-            try StandaloneSettings(input: input, layout: layout).updateOrDelete()
-        }
+        var isInUse: Bool = false
+        if DataDirectory.version(input.dataDirectory) != nil { isInUse = try layout == self.layout() }
+        if isInUse { try StandaloneSettings(input: input, layout: layout).updateOrDelete() }
         try configuration.apply()
+        if isInUse { try ProxyAuthority(input: input, layout: layout).update() }
         if let mark = configuration.mark { try files.remember(mark: mark) }
     }
 
@@ -109,7 +110,9 @@ actor ConfigurationKeeper: ServerComponent {
         if files.map({ FileStamp($0) }) != before { try await query("SELECT pg_reload_conf()", "reload the configuration") }
         // Which files count is said by two others.
         let sources: [String] = [input.adoptedFile, input.dataDirectory + "/postmaster.opts"]
-        kept = snapshot(of: files + sources + [input.settingsFile, input.standaloneFile])
+        // These can turn TLS off, or name a CA.
+        let settings: [String] = OperatorSettings.files(from: layout.configFile) + [input.dataDirectory + "/postgresql.auto.conf"]
+        kept = snapshot(of: files + sources + settings + [input.settingsFile, input.standaloneFile])
     }
 
     /// Without it `IncludeLines` makes PostgreSQL reject the configuration, as does the line of an older version.
@@ -120,7 +123,7 @@ actor ConfigurationKeeper: ServerComponent {
     private func configuration(_ layout: ConfigurationLayout) -> LocalConfiguration {
         var configuration = LocalConfiguration(input: input, layout: layout, members: members.current, enforcesTLS: enforcesTLS)
         configuration.syncsSlots = DataDirectory.version(input.dataDirectory)?.syncsSlots ?? false
-        configuration.admitsProxies = access?.isEnforced
+        configuration.hasOldProxy = access?.hasOldProxy
         configuration.derivedLines = derivedLines
         return configuration
     }

@@ -72,13 +72,13 @@ actor DataInitializer: ServerComponent {
         let layout = ConfigurationLayout(input, major: major, copy: temporary)
         try await configuration.createSettingsFile()
         try await configuration.apply(layout: layout)
-        try admitClients(layout.hbaFile)
+        try admitClients(layout: layout)
     }
 
     /// initdb admits clients of this machine only, but they come through the proxies of other nodes. Only a cluster that we
-    /// made gets this line; from then on it is the operator's.
-    private func admitClients(_ path: String) throws(BastionError) {
-        guard input.managesHBA, let text = try Files.read(path) else { return }
-        try DurableFiles.write(text + "host all all all scram-sha-256\n", to: path)
+    /// made gets these lines; from then on they are the operator's.
+    private func admitClients(layout: ConfigurationLayout) throws(BastionError) {
+        guard input.managesHBA, let text = try Files.read(layout.hbaFile) else { return }
+        try DurableFiles.write(text + AccessRuleFiles(input: input, layout: layout).clientRules, to: layout.hbaFile)
     }
 }

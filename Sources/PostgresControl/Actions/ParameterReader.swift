@@ -70,7 +70,9 @@ actor ParameterReader: ServerComponent {
     }
 
     /// With everything that only the command line carries.
-    func command(asStandby: Bool) async throws(BastionError) -> PostmasterCommand {
+    ///
+    /// - Parameter target: The version whose defaults apply after an upgrade; nil: the present one.
+    func command(asStandby: Bool, target: PostgresVersion? = nil) async throws(BastionError) -> PostmasterCommand {
         let control = asStandby ? await reader.controlData() : nil
         var input = input
         input.commandLineSettings.merge(try CommandLineFile.read(input)) { _, managed in managed }
@@ -82,11 +84,12 @@ actor ParameterReader: ServerComponent {
         if let sockets = SettingsText(try Files.read(input.settingsFile) ?? "").value(of: SettingsFile.socketsSetting) {
             settings["unix_socket_directories"] = sockets
         }
+        let present: PostgresVersion = try version()
         var command = PostmasterCommand(
-            input: input, layout: layout, control: control, adopted: settings,
+            input: input, version: target ?? present, layout: layout, control: control, adopted: settings,
             hasLogicalSlots: try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true })
         if let origins = try originLimit(of: command, layout: layout) { command.arguments += ["-c", origins] }
-        let variables = ServerEnvironment.inherited().merging(try ServerEnvironment.read(input, major: try version().major)) { $1 }
+        let variables = ServerEnvironment.inherited().merging(try ServerEnvironment.read(input, major: present.major)) { $1 }
         for (name, value) in variables.sorted(by: { $0.key < $1.key }) {
             command.environment.removeAll { $0.hasPrefix(name + "=") }
             command.environment.append("\(name)=\(value)")

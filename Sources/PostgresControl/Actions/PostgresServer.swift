@@ -19,7 +19,10 @@ package final class PostgresServer: Sendable {
     private let hangWatch: HangWatch
     private let encryption: EncryptionTrial
     private let readiness: ReadinessWatch
+    private let logins: LoginWatch
     private let dependencies: DependencyWatch
+    private let damage: DamageWatch
+    private let verifications: VerificationJobs
     private let archiveWatch: ArchiveWatch
     private let timelines: TimelineWatch
     private let archiveRounds: ArchiveRounds
@@ -46,7 +49,10 @@ package final class PostgresServer: Sendable {
         hangWatch = HangWatch(input)
         encryption = EncryptionTrial(input)
         readiness = ReadinessWatch(inspector: ReadinessInspector(input: input, programs: programs))
+        logins = LoginWatch(input: input)
         dependencies = DependencyWatch(input: input)
+        damage = DamageWatch(input: input)
+        verifications = VerificationJobs(input: input, damage: damage)
         archiveWatch = ArchiveWatch(input: input)
         keeper = QuarantineKeeper(input)
         dryRunSurvey = ReseedSurvey(input: input)
@@ -174,6 +180,11 @@ package final class PostgresServer: Sendable {
         return await worker.archivedTimelines.inspect(server: server, timeout: .seconds(4))
     }
 
+    /// - Parameter rereads: Also the parts of the WAL archive that no longer grow.
+    package func dataBackups(rereads: Bool) async throws(BastionError) -> DataInventory {
+        try await archiveWatch.inventory(rereads: rereads)
+    }
+
     /// - Returns: The history files that the WAL archive lacked.
     package func repairArchive(isDryRun: Bool) async throws(BastionError) -> [String] {
         guard let server = await facts().server, !server.isInRecovery else {
@@ -181,6 +192,11 @@ package final class PostgresServer: Sendable {
         }
         return try await worker.archivedTimelines.repair(server: server, isDryRun: isDryRun)
     }
+
+    /// Starts it unless it is known. It stops unless this is repeated.
+    package func verification(for order: VerificationOrder) throws(BastionError) -> Verification { try verifications.report(for: order) }
+
+    package func cancelVerification() { verifications.cancel() }
 
     /// Refuses one that is in use.
     package func dropSlot(_ name: String) async throws(BastionError) { try await worker.slots.dropUnusedSlot(name) }
@@ -223,7 +239,13 @@ package final class PostgresServer: Sendable {
         var facts = await reader.read()
         encryption.complete(&facts)
         readiness.complete(facts: &facts)
+        logins.complete(facts: &facts)
         await dependencies.complete(facts: &facts)
+        damage.complete(facts: &facts)
+        verifications.sweep(facts: facts)
+        if facts.server?.receiver != nil, let message = input.keptStream.value {
+            facts.readiness?.problems.append(Readiness.Problem(message: message, blocksRestart: false, blocksPromotion: false))
+        }
         archiveWatch.complete(facts: &facts)
         timelines.complete(facts: &facts)
         archiveRounds.startIfDue(facts: facts)

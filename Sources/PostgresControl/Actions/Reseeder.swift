@@ -70,6 +70,8 @@ actor Reseeder: ServerComponent {
                 for part in attempt.plan.steps(during: step) {
                     method = try await execute(step: part, of: attempt, reporter: reporter) ?? method
                 }
+                // Safety: a guard that was stalled may have carried out an earlier order to start the server.
+                if step == .stage { try requireStopped() }
             case .record(let stage): try journal.record(stage, method: method?.isBaseBackup == false ? method?.name : nil)
             case .verify: try DataDirectory.verify(input.dataDirectory, major: nil)
             case .retire:

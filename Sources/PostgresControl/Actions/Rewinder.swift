@@ -53,6 +53,8 @@ actor Rewinder: ServerComponent {
                 _ = try await history(of: source)
                 if !journal.followsInterruptedJob { try localFiles.deleteSaved() }
                 try localFiles.save(beforeRewind: true)
+                // Safety: as for a clone, a stalled guard may have started the server since the inspection.
+                try requireStopped()
             case .record(let stage): try journal.record(stage)
             case .displace:
                 if findings.recoveryStep == .displace { try await recover(reporter) }

@@ -15,6 +15,7 @@ actor RoleManager: ServerComponent {
         guard try await query("SELECT pg_is_in_recovery()", "ask for the server's role").value == "f" else {
             throw BastionError(.preconditionFailed, "cannot make roles: the server is a replica")
         }
+        if try store.load() == nil, input.restorePlan == nil { try await requireOwnReplicationRole() }
         var secrets = try store.load() ?? .generated()
         try store.save(secrets)
         secrets.replicationVerifier = try await ensureRole(
@@ -25,6 +26,20 @@ actor RoleManager: ServerComponent {
         if try version().syncsSlots { try await grantConnect(to: input.replicationUser) }
         try await grantRewindFunctions()
         try store.save(secrets)
+    }
+
+    /// AG17: others may log in with the password of a role that an adopted server has. The rewind role shows that it was pgbastion's.
+    private func requireOwnReplicationRole() async throws(BastionError) {
+        let foreign: SQLTable = try await query(
+            """
+            SELECT 1 FROM pg_authid WHERE rolname = \(ServerWorker.literal(input.replicationUser)) AND rolpassword IS NOT NULL
+              AND NOT EXISTS (SELECT FROM pg_authid WHERE rolname = \(ServerWorker.literal(input.rewindUser)))
+            """, "look for role \"\(input.replicationUser)\"")
+        guard !foreign.rows.isEmpty else { return }
+        throw BastionError(
+            .invalidConfiguration, "cannot use role \"\(input.replicationUser)\" for replication: it exists and has a password",
+            detail: "The role was not changed. No node can join until this is corrected.",
+            hint: "set postgresql.replication_user to an unused name on every node, and restart the daemon")
     }
 
     /// On a primary whose roles do not have the stored passwords yet. Any other server gets them by replication, or when it is promoted.

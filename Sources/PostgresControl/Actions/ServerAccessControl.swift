@@ -45,13 +45,28 @@ package final class ServerAccessControl: Sendable {
     /// See `AccessRuleInstaller.firstRules`.
     package func firstRules() async throws(BastionError) -> AccessText { try await worker.firstAccessRules() }
 
+    /// The operator's rules, if the server has loaded a hand edit of those in `order`.
+    package func loadedEdit(of order: AccessOrder) throws(BastionError) -> AccessText? {
+        guard let loaded = current?.lines, let layout, facts?.problem == nil else { return nil }
+        return try AccessRuleFiles(input: input, layout: layout).editedText(since: order, loaded: loaded)
+    }
+
+    /// How this server's block would be written; nil without data.
+    package func proxyTrust(hasOldProxy: Bool?) -> ProxyTrust? {
+        layout.map { LocalConfiguration(input: input, layout: $0, members: [], hasOldProxy: hasOldProxy).proxyTrust }
+    }
+
+    private var layout: ConfigurationLayout? {
+        DataDirectory.version(input.dataDirectory).map { ConfigurationLayout(input, major: $0.major) }
+    }
+
     /// - Parameter asksServer: PostgreSQL checks `text` too, if it runs.
     /// - Throws: `invalidConfiguration` if `text` would not load here.
     package func compare(with text: AccessText?, asksServer: Bool) async throws(BastionError) -> RuleComparison {
         var comparison: RuleComparison = RuleComparison(
             present: current?.lines, wanted: nil, isManaged: input.managesHBA, problem: facts?.problem)
-        guard let text, let version = DataDirectory.version(input.dataDirectory) else { return comparison }
-        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: ConfigurationLayout(input, major: version.major))
+        guard let text, let layout else { return comparison }
+        let files: AccessRuleFiles = AccessRuleFiles(input: input, layout: layout)
         do {
             comparison.wanted = try files.lines(of: text).redacted
             if asksServer { try await worker.checkAccessRules(text) }

@@ -109,11 +109,14 @@ actor ServerWorker: ServerComponent {
             await archiver.keepArchiving()
             try await slotCopies.clearLedger()
         case .ensureSlots(let keep, let drop):
+            if !drop.isEmpty, await !configuration.areMembersInForce {
+                // RA11: a removed node that the rules still admit would take its slot again. `admitMembers` reports a failure.
+                do throws(BastionError) { try await configuration.admitMembers() } catch {}
+            }
             try await slots.ensureSlots(keep: keep, drop: drop)
             try await configuration.keepConfiguration()
-        case .carrySlots(let primary, let slot):
-            let remote = SourceServer(endpoint: primary, input: input).session(user: input.rewindUser)
-            return .carried(try await slotCopies.synchronize(with: primary.node, through: remote, feedbackSlot: slot, version: version()))
+        case .carrySlots(let primary, let slot, let upstream):
+            return .carried(try await slotCopies.synchronize(with: primary, feedbackSlot: slot, upstream: upstream, version: version()))
         case .copySlots(let primary, let names):
             try requireStopped()
             try await slotCopies.copy(names, through: SourceServer(endpoint: primary, input: input).session(user: input.rewindUser))

@@ -29,6 +29,10 @@ actor SettingsApplier: ServerComponent {
         } else {
             try await slotCopies.recordSlotsOfFormerPrimary()
         }
+        // On a replica nothing advances its xmin, which `hot_standby_feedback` would impose on the primary.
+        if let slot = try version().conflictDetectionSlot {
+            try TreeDeleter(input).delete(slot: slot, dataDirectory: input.dataDirectory, reason: "a slot of a former primary")
+        }
         let layout = try layout()
         try await adopter.learnStopped(layout, dataDirectory: input.dataDirectory)
         try await writeWhileStopped(settings)
@@ -46,6 +50,8 @@ actor SettingsApplier: ServerComponent {
 
     /// Succeeds when a new session shows the settings. The files need not outlast a power loss: each start writes them anew.
     func applySettings(_ settings: ManagedSettings) async throws(BastionError) {
+        let check: StreamCheck = StreamCheck(session: session, input: try await resolvedInput(for: settings))
+        try await check.requireReconnection(settings: settings, version: try version())
         let file = try await write(try await usable(settings, checksValues: false), lasting: false)
         try await dropOverrides(file)
         let names = settings.synchronousStandbyNames
@@ -101,21 +107,26 @@ actor SettingsApplier: ServerComponent {
         }
         var own = try await encryptionSettings(settings).merging(keptForArchive(settings)) { own, _ in own }
         own[SettingsFile.memberSetting] = settings.applicationName
-        var resolved: PostgresSettingsInput = input
-        if let upstream = settings.upstream, !upstream.isOutside, try version().syncsSlots {
-            resolved.database = await databaseInUse(upstream: upstream)
-        }
-        let file = SettingsFile(settings, input: resolved, version: try version(), own: own)
+        input.keptStream.value = nil
+        let file = SettingsFile(settings, input: try await resolvedInput(for: settings), version: try version(), own: own)
         try input.readBack.verify(settings: file.settings, input: input)
         await configuration.set(enforcesTLS: settings.enforcesTLS == true)
         // Closed first and opened last: no moment with a password and without the settings that belong to it.
         if settings.upstream == nil { try store.writePassfiles(forReceiver: false, lasting: lasting) }
-        try DurableFiles.update(file.text + (try ArchiverHold(input: input).line()), at: input.settingsFile, lasting: lasting)
+        let lastLines: String = try ProxyAuthority.presentLine(input: input) + ArchiverHold(input: input).line()
+        try DurableFiles.update(file.text + lastLines, at: input.settingsFile, lasting: lasting)
         try CommandLineFile.write(settings.parameters, input)
         if settings.parameters["archive_mode"] != nil { try DurableFiles.remove(input.restoredMark) }
         try await configuration.apply(layout: try layout())
         if settings.upstream != nil { try store.writePassfiles(forReceiver: true, lasting: lasting) }
         return file
+    }
+
+    private func resolvedInput(for settings: ManagedSettings) async throws(BastionError) -> PostgresSettingsInput {
+        guard let upstream = settings.upstream, !upstream.isOutside, try version().syncsSlots else { return input }
+        var resolved: PostgresSettingsInput = input
+        resolved.database = await databaseInUse(upstream: upstream)
+        return resolved
     }
 
     /// For `primary_conninfo`, which has no fallback. A running replica has the same databases as its upstream.

@@ -158,7 +158,9 @@ struct SourceServer: Sendable {
             return value
         } catch {
             await session.close()
-            throw error
+            var failure: SQLFailure = error
+            failure.message = ConnectionText.explained(error.message, of: endpoint)
+            throw failure
         }
     }
 }

@@ -18,7 +18,7 @@ package struct UpstreamInquiry: Sendable {
         } catch {
             // 57P03: cannot_connect_now.
             let isRefused: Bool = error.login?.state == "57P03" || error.isPortClosed
-            answer = isRefused ? .notServing : .unknown(error.message)
+            answer = isRefused ? .notServing : .unknown(ConnectionText.explained(error.message, of: endpoint))
         }
         await session.close()
         return answer

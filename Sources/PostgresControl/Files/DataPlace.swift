@@ -74,7 +74,9 @@ struct DataPlace: Sendable {
                 hint: "chown it to the user that runs pgbastion")
         }
         if let other = MountPoints.all(within: path).first(where: { $0 != path && $0 != path + "/pg_wal" }) {
-            throw BastionError(.preconditionFailed, "cannot replace \"\(path)\": another disk is mounted at \"\(other)\"")
+            throw BastionError(
+                .preconditionFailed, "cannot replace \"\(path)\": another disk is mounted at \"\(other)\"",
+                hint: "stop the node, and mount it outside the data directory")
         }
         // PostgreSQL refuses a directory that others may read.
         if status.permissions & 0o027 != 0, !FileEntry(path).setMode(0o700) { throw DurableFiles.failure("could not chmod", path) }

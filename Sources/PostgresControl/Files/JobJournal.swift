@@ -26,6 +26,7 @@ struct JobJournal: Sendable {
     mutating func record(_ stage: Replacement.Stage, method: String? = nil) throws(BastionError) {
         switch stage {
         case .committed:
+            if kind == .rewind { try DamageRecord.extend(to: identity.id, input: input) }
             formerIdentity = try Files.read(input.dataIDFile)
             try JobMarker(kind: kind, id: id, isComplete: false).write(input.markerFile)
             try identity.write(input.dataIDFile)

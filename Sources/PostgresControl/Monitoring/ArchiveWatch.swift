@@ -10,6 +10,8 @@ final class ArchiveWatch: Sendable {
     private static let maximumAge: Duration = .seconds(60)
     /// Limit: facts may be read many times a second.
     private static let minimumInterval: Duration = .milliseconds(900)
+    /// Limit: how often the auditor is asked whether an audit is due.
+    private static let auditInterval: Duration = .seconds(5)
 
     /// An answer holds for one start of the server, in one role.
     private struct Server: Sendable, Hashable {
@@ -21,11 +23,16 @@ final class ArchiveWatch: Sendable {
         var queried: Server?
         var archiver: (server: Server, at: ContinuousClock.Instant, answer: ArchiverQuery.Answer)?
         var backups: (subject: DataBackupPoller.Subject, facts: DataBackupFacts)?
+        /// `primary` is nil on a replica.
+        var stanza: (subject: ArchiveAuditor.Subject, primary: RecoveryMap.Primary?)?
+        var audit: (subject: ArchiveAuditor.Subject, finding: ArchiveAuditor.Finding)?
     }
 
     private let input: PostgresSettingsInput
     private let session: SQLSession
     private let poller: DataBackupPoller
+    private let auditor: ArchiveAuditor
+    private let auditCheck: BackgroundCheck = BackgroundCheck()
     private let archiverCheck: BackgroundCheck = BackgroundCheck()
     private let backupCheck: BackgroundCheck = BackgroundCheck()
     private let state: Mutex<State> = Mutex(State())
@@ -34,6 +41,18 @@ final class ArchiveWatch: Sendable {
         self.input = input
         session = SQLSession(label: "archiver") { LocalConnection.parameters(input, timeout: input.healthTimeout) }
         poller = DataBackupPoller(input: input)
+        auditor = ArchiveAuditor(input: input)
+    }
+
+    /// Reads the repositories now.
+    func inventory(rereads: Bool) async throws(BastionError) -> DataInventory {
+        guard let stanza = state.withLock({ $0.stanza }) else {
+            throw BastionError(.unavailable, "this node's server does not archive with pgBackRest", hint: "see `pgbastion status`")
+        }
+        do throws(BastionError) { return try await auditor.read(stanza.subject, primary: stanza.primary, rereads: rereads).inventory } catch
+        {
+            throw BastionError(error.code, error.message, detail: error.detail.map(StanzaReader.shown))
+        }
     }
 
     func complete(facts: inout PostgresFacts) {
@@ -56,7 +75,7 @@ final class ArchiveWatch: Sendable {
         guard let last, ContinuousClock.now - last.at < Self.maximumAge else { return }
         facts.archive = last.answer.facts
         if !running.isInRecovery, let progress = facts.archiveProgress {
-            facts.archive?.gap = progress.problem
+            facts.archive?.gap = last.answer.facts.gap ?? progress.problem
             facts.archive?.archivedEnd = progress.firstUnarchived
         }
         guard let archive = last.answer.pgBackRest else { return }
@@ -67,10 +86,36 @@ final class ArchiveWatch: Sendable {
         if subject.isExpected, facts.archive?.dataBackup?.findsNothing == true { facts.archive?.lacksRepository = true }
         let obstacle: String? = facts.archive?.promotionObstacle
         facts.readiness?.archiveObstacle = obstacle
+        let path = RecoveryPath(timeline: running.timeline, history: running.history, isReplica: running.isInRecovery)
         backupCheck.startIfDue(interval: Self.minimumInterval) { [self] in
-            guard let found = await poller.pollIfDue(subject) else { return }
+            guard let found = await poller.pollIfDue(subject, on: path) else { return }
             state.withLock { $0.backups = (subject, found) }
         }
+        audit(archive: archive, of: running, on: path, facts: &facts)
+    }
+
+    /// Only a primary knows which segments must be in the repositories.
+    private func audit(archive: PgBackRestArchive, of server: ServerFacts, on path: RecoveryPath, facts: inout PostgresFacts) {
+        let subject = ArchiveAuditor.Subject(
+            archive: archive, systemIdentifier: server.systemIdentifier, major: server.versionNumber / 10_000, timeline: server.timeline,
+            hasKnownGap: facts.archiveProgress?.problem != nil)
+        // Until a new primary has taken over its predecessor's WAL, the progress is the predecessor's.
+        guard !server.isInRecovery, let progress = facts.archiveProgress, progress.primary == input.nodeName,
+            progress.timeline == server.timeline, progress.systemIdentifier == server.systemIdentifier
+        else { return state.withLock { $0.stanza = (subject, nil) } }
+        let waited: Int64? = facts.archive.flatMap { $0.waitingFiles > 0 ? $0.waitingSeconds : nil }
+        let primary = RecoveryMap.Primary(
+            path: path, segmentBytes: progress.segmentBytes, archivedEnd: progress.nextSegment,
+            waitingSince: waited.map { WallTime.now.seconds - $0 })
+        state.withLock { $0.stanza = (subject, primary) }
+        auditCheck.startIfDue(interval: Self.auditInterval) { [self] in
+            guard let finding = await auditor.auditIfDue(subject, primary: primary) else { return }
+            state.withLock { $0.audit = (subject, finding) }
+        }
+        guard let audit = state.withLock({ $0.audit }), audit.subject == subject else { return }
+        facts.archive?.recoverable = audit.finding.periods
+        if facts.archive?.gap == nil { facts.archive?.gap = audit.finding.problem }
+        if facts.archive?.dataBackup?.error == nil { facts.archive?.dataBackup?.error = audit.finding.error }
     }
 
     /// Files in `/etc/postgresql` are not cloned. A replica that only waits for its restart shows that already.
@@ -85,7 +130,10 @@ final class ArchiveWatch: Sendable {
         // The health check reports a server that does not answer.
         do { row = try await session.run(ArchiverQuery.text, within: Self.queryInterval).first?.rows.first } catch { row = nil }
         await session.close()
-        guard let answer = row.flatMap(ArchiverQuery.read(row:)) else { return }
+        guard let row, var answer = ArchiverQuery.read(row: row) else { return }
+        if answer.facts.isEnabled {
+            answer.facts.gap = ArchiveOverride.problem(running: row[1], managed: SettingsText(Files.text(of: input.settingsFile) ?? ""))
+        }
         state.withLock { $0.archiver = (server, .now, answer) }
     }
 }

@@ -19,7 +19,7 @@ actor DataBackupPoller {
     private let input: PostgresSettingsInput
     private let timeout: Duration
     private let executor: QueueExecutor = QueueExecutor(label: "pgbastion.data-backups")
-    private var last: (subject: Subject, marker: FileStamp?, nextPoll: Deadline)?
+    private var last: (subject: Subject, path: RecoveryPath, marker: FileStamp?, nextPoll: Deadline)?
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -29,31 +29,22 @@ actor DataBackupPoller {
     }
 
     /// nil while the previous result still holds.
-    func pollIfDue(_ subject: Subject) async -> DataBackupFacts? {
+    func pollIfDue(_ subject: Subject, on path: RecoveryPath) async -> DataBackupFacts? {
         // Taken first, so that a backup that ends during the poll causes another one.
-        let marker: FileStamp? = FileStamp(input.ownDirectory + "/data-backup-finished")
-        if let last, last.subject == subject, last.marker == marker, !last.nextPoll.isOver { return nil }
+        let marker: FileStamp? = Self.marker(input)
+        if let last, last.subject == subject, last.path == path, last.marker == marker, !last.nextPoll.isOver { return nil }
         var facts: DataBackupFacts
         do {
-            facts = try PgBackRestInfo.facts(json: try await info(subject), systemIdentifier: subject.systemIdentifier)
+            let reader: StanzaReader = try StanzaReader(archive: subject.archive, major: subject.major, input: input, timeout: timeout)
+            facts = try BackupStanza(info: try await reader.info(), systemIdentifier: subject.systemIdentifier).facts(on: path)
         } catch {
             facts = DataBackupFacts(error: error.detail ?? error.message)
         }
-        // pgBackRest quotes lines of its configuration, and HTTP headers after the first line.
-        facts.error = facts.error.map { String(Redactor().redact(text: $0).prefix { !$0.isNewline }.prefix(300)) }
-        last = (subject, marker, .after(facts.newest != nil && facts.error == nil ? Self.interval : Self.problemInterval))
+        facts.error = facts.error.map(StanzaReader.shown)
+        last = (subject, path, marker, .after(facts.newest != nil && facts.isComplete ? Self.interval : Self.problemInterval))
         return facts
     }
 
-    private func info(_ subject: Subject) async throws(BastionError) -> String {
-        let environment: [String: String] = try ServerEnvironment.forCopy(input, major: subject.major, owner: input.ownDirectory)
-        let arguments: [String] = ["--stanza=" + subject.archive.stanza, "--output=json", "--log-level-console=off", "info"]
-        let deadline = Deadline.after(timeout)
-        // `env` searches the path, as the shell of `archive_command` does.
-        let result: ProgramResult = try await ProgramRunner(binDirectory: "/usr/bin", environment: environment)
-            .run("env", subject.archive.invocation + arguments, within: timeout)
-        if result.succeeded { return result.text }
-        guard !deadline.isOver else { throw BastionError(.timeout, "pgbackrest did not answer within \(TypedQuantity.text(timeout))") }
-        throw result.error("pgbackrest failed")
-    }
+    /// Changes whenever pgbastion has made a backup on this node.
+    static func marker(_ input: PostgresSettingsInput) -> FileStamp? { FileStamp(input.ownDirectory + "/data-backup-finished") }
 }

@@ -9,13 +9,13 @@ final class EncryptionTrial: Sendable {
     private static let interval = Duration.seconds(5)
     private static let laterInterval = Duration.seconds(60)
     private let input: PostgresSettingsInput
-    private let state = Mutex(State())
     private let check: BackgroundCheck = BackgroundCheck()
+    /// The last result that said something about TLS, and the start of the server that it is of.
+    private let state: Mutex<(start: String, outcome: Outcome)?> = Mutex(nil)
 
-    private struct State {
-        /// The start of the server that it worked with.
-        var provenStart: String?
-        var problem: String?
+    enum Outcome: Sendable, Equatable {
+        case worked
+        case failed(String)
     }
 
     init(_ input: PostgresSettingsInput) { self.input = input }
@@ -23,61 +23,53 @@ final class EncryptionTrial: Sendable {
     /// Adds what is known, and never waits for it.
     func complete(_ facts: inout PostgresFacts) {
         guard let server = facts.server, server.encryption?.isOn == true else {
-            state.withLock { $0.provenStart = nil }
+            state.withLock { $0 = nil }
             return
         }
         let start = server.postmasterStartedAt ?? ""
-        let (isProven, problem): (Bool, String?) = state.withLock { ($0.provenStart == start, $0.problem) }
-        facts.server?.encryption?.isProven = isProven
-        facts.server?.encryption?.problem = isProven ? nil : problem
-        check.startIfDue(interval: isProven ? EncryptionTrial.laterInterval : EncryptionTrial.interval) { await self.attempt(start) }
-    }
-
-    private func attempt(_ start: String) async {
-        let outcome = await connect()
-        state.withLock { state in
-            // A server that is too busy to answer has not lost its TLS.
-            if case .unclear = outcome, state.provenStart == start { return }
-            state.provenStart = outcome == .worked ? start : nil
-            state.problem = outcome.problem
+        let outcome: Outcome? = state.withLock { $0?.start == start ? $0?.outcome : nil }
+        facts.server?.encryption?.isProven = outcome == .worked
+        if case .failed(let problem) = outcome { facts.server?.encryption?.problem = problem }
+        check.startIfDue(interval: outcome == .worked ? EncryptionTrial.laterInterval : EncryptionTrial.interval) { [self] in
+            if let next = await test() { state.withLock { $0 = (start, next) } }
         }
     }
 
-    private enum Outcome: Equatable {
-        case worked
-        case failed(String)
-        case unclear(String)
-
-        var problem: String? {
-            switch self {
-            case .worked: nil
-            case .failed(let why), .unclear(let why): why
-            }
-        }
+    /// libpq's messages, which are not translated because the daemon sets no locale. A connection that only ends, or a postmaster that
+    /// cannot fork, is reported in words that mention SSL too.
+    static func isTLSError(_ message: String) -> Bool {
+        let signs: [String] = ["SSL error:", "does not support SSL", "certificate", "channel binding", "digest for NID"]
+        return signs.contains { message.contains($0) } && !message.contains("unexpected eof")
     }
 
-    private func connect() async -> Outcome {
+    /// nil: the login failed, and would have without TLS too.
+    private func test() async -> Outcome? {
         guard input.managesHBA else { return .failed("pg_hba.conf is not managed by pgbastion") }
-        guard Files.exists(input.jobPassfile) else { return .unclear("the passwords of the service roles are not known yet") }
+        guard Files.exists(input.jobPassfile) else { return nil }
         guard let host = input.listenAddresses.first, let node = NodeName("self") else { return .failed("no listen address is set") }
         var endpoint = PostgresEndpoint(node: node, host: host == "*" ? "127.0.0.1" : host, port: input.port)
         endpoint.demandsTLS = true
+        switch await connect(to: endpoint, security: ConnectionText.security(endpoint, input)) {
+        case .connected: return .worked
+        case .unreachable(let reason): return EncryptionTrial.isTLSError(reason) ? .failed(reason) : nil
+        case .refused(let state, let message):
+            // The handshake has worked. Only an access rule or the channel binding can still depend on TLS.
+            guard state == "28000" || state == "08P01" else { return nil }
+            return await connect(to: endpoint, security: [("sslmode", "disable")]) == .connected ? .failed(message) : nil
+        }
+    }
+
+    private func connect(to endpoint: PostgresEndpoint, security: [(String, String)]) async -> PostgresDiagnosis.Connection {
         let parameters = [
             ("host", endpoint.host), ("port", "\(endpoint.port)"), ("user", input.rewindUser),
             ("passfile", input.jobPassfile), ("application_name", "pgbastion_tls"), ("options", SessionOptions.anywhere),
         ]
         var result: PostgresDiagnosis.Connection = .connected
         for database in DatabaseChoice.candidates(for: input.database) {
-            let pairs: [(String, String)] = parameters + [("dbname", database)] + ConnectionText.security(endpoint, input)
+            let pairs: [(String, String)] = parameters + [("dbname", database)] + security
             result = await ConnectionTest.run(pairs.map { (key: $0.0, value: $0.1) })
             guard case .refused(let state, _) = result, DatabaseChoice.mayTryNext(after: state) else { break }
         }
-        switch result {
-        case .connected: return .worked
-        // Class 53: no connection is free; 57: the server starts or stops; 28P01: a replica has not replayed a rotated password yet.
-        case .refused(let state, let message):
-            return ["53", "57", "28P01"].contains(where: state.hasPrefix) ? .unclear(message) : .failed(message)
-        case .unreachable(let reason): return reason == "no answer in time" ? .unclear(reason) : .failed(reason)
-        }
+        return result
     }
 }

@@ -2,6 +2,15 @@ import Glibc
 
 /// A connection that asks for encryption and nothing else. The answer needs no lock, no table and no password.
 final class Knock: Sendable {
+    enum Answer: Sendable {
+        /// A new process has read the request.
+        case accepted
+        /// Source: `report_fork_failure_to_client`. The postmaster sends no other error, and this one has no SQLSTATE.
+        case error
+        case closed
+        case silence
+    }
+
     private let file: Int32
 
     /// nil when nobody listens there.
@@ -34,5 +43,15 @@ final class Knock: Sendable {
         var byte: UInt8 = 0
         let count = recv(file, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT))
         return count >= 0 || (errno != EAGAIN && errno != ENOTCONN)
+    }
+
+    /// Blocks until the deadline at most.
+    func answer(by deadline: Deadline) -> Answer {
+        var descriptor: pollfd = pollfd(fd: file, events: Int16(POLLIN), revents: 0)
+        while poll(&descriptor, 1, deadline.remainingMilliseconds) < 0, errno == EINTR { continue }
+        guard isAnswered else { return .silence }
+        var byte: UInt8 = 0
+        guard recv(file, &byte, 1, Int32(MSG_DONTWAIT)) == 1 else { return .closed }
+        return byte == UInt8(ascii: "E") ? .error : .accepted
     }
 }

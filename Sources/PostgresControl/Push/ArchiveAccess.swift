@@ -85,7 +85,7 @@ struct ArchiveAccess: Sendable {
 
     /// Many commands fail for a file that the archive has already.
     private func requireArchived(_ name: String, from path: String, after result: ProgramResult) async throws(BastionError) {
-        let detail = result.error("").detail.map { Redactor().redact(text: $0) }
+        let detail = result.error("").detail.map(try Redactor(command: archiveCommand ?? "", input: input).redact(text:))
         var lookup = ArchiveLookupResult.unknown
         if let isThere = try await contains(name) { lookup = isThere ? (Files.areEqual(fetched, path) ? .same : .other) : .nothing }
         guard !lookup.countsAsArchived(refusedFile: name) else { return }

@@ -49,6 +49,16 @@ package struct ArchivePush: Sendable {
         return try await push(from: source, workDirectory: work)
     }
 
+    /// Makes every time until now a valid recovery target, if the server still accepts a transaction.
+    package func prepareStop(as user: String) async throws(BastionError) {
+        guard DataDirectory.hasPostmaster(input.dataDirectory) else { return }
+        let wasRoot = try DataRestore.switchUser(to: user, owning: [])
+        defer { if wasRoot { pgb_resume_root() } }
+        do { try await RunningArchiver(input: input, note: note).commitEmptyTransaction() } catch {
+            note("PostgreSQL accepts no transaction; for a time after its last commit, use the recovery target `latest`")
+        }
+    }
+
     private func sourceDirectory() throws(BastionError) -> String {
         if SetAsideWAL.hasRun(input.dataDirectory) { return input.dataDirectory }
         guard let former = try SetAsideWAL.dataDirectories(input).first else {

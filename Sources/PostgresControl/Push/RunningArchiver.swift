@@ -24,16 +24,22 @@ struct RunningArchiver: Sendable {
         return ArchivePolicy(mode: values[0], command: HeldArchiveCommand.original(of: values[1]), library: values[2])
     }
 
+    /// Recovery recognizes a time target only by a later commit. It does not wait for a replica, and does nothing on one.
+    func commitEmptyTransaction() async throws(BastionError) {
+        _ = try await row("SELECT set_config('synchronous_commit', 'local', true), txid_current() WHERE NOT pg_is_in_recovery()")
+    }
+
     /// - Returns: The position up to which everything is archived, and the files that were waited for; nil on a standby.
     func switchSegment(timeout: Duration, segmentBytes: UInt64) async throws(BastionError) -> (end: WALPosition, archived: [String])? {
         let before = try await row("SELECT pg_is_in_recovery(), failed_count FROM pg_stat_archiver")
         guard before[0] == "f" else { return nil }
+        try await commitEmptyTransaction()
         var archived = Set(try ready())
         let switched = try await row("SELECT lsn, pg_walfile_name(lsn - 1) FROM pg_switch_wal() lsn")
         guard let lsn = LSN(switched[0]), let last = WALSegment(name: switched[1], segmentBytes: segmentBytes) else {
             throw BastionError(.internal, "could not read the result of pg_switch_wal()", detail: switched.joined(separator: " "))
         }
-        // Without WAL since the last switch, the position is the start of the next segment.
+        // If another switch came first, the position is the start of the next segment.
         if lsn.rawValue % segmentBytes != 0 { archived.insert(switched[1]) }
         archived.formUnion(try ready())
         var (count, deadline, failures) = (Int.max, Deadline.after(timeout), Int(before[1]) ?? 0)

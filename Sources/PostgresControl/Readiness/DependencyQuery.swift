@@ -1,10 +1,12 @@
+import ClusterModel
+
 /// SE13: the statements that find a server's `DataDependencies`.
 ///
 /// - Source: PostgreSQL manual, "Log-Shipping Standby Servers", "ALTER COLLATION" and "Dictionaries".
 struct DependencyQuery: Sendable {
     /// Limit: databases that are opened, and collations that are tried in each. One of every locale, and of every provider, comes first.
     static let maximumDatabases: Int = 100
-    private static let maximumCollations: Int = 20
+    private static let maximumCollations: Int = 100
 
     let version: PostgresVersion
 
@@ -56,17 +58,35 @@ struct DependencyQuery: Sendable {
         FROM root, zones
         """
 
-    /// Four tables: names and values; libraries; collations in use, with their SQL name and version; missing files.
+    /// Four tables: names and values; libraries; collations in use, with their SQL name, OID and recorded version; missing files.
     var databaseBatch: String {
         """
         \(defaultCollation) UNION ALL \(Self.extensions) UNION ALL \(Self.dictionaries);
         SELECT DISTINCT probin FROM pg_proc WHERE oid >= 16384 AND prolang = 13 ORDER BY 1 LIMIT 100;
-        SELECT collname, oid::regcollation::text AS quoted, oid FROM pg_collation WHERE collprovider IN ('c', 'i') AND oid IN
-          (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass)
-          ORDER BY row_number() OVER (PARTITION BY collprovider ORDER BY oid), oid LIMIT \(Self.maximumCollations);
+        \(Self.collations);
         \(Self.missingFiles)
         """
     }
+
+    /// `pg_depend` has no rows for a pinned collation, such as `unicode`, whose OID is below 12000. It is searched for in the catalogs.
+    private static let collations: String = """
+        SELECT collname, c.oid::regcollation::text AS quoted, c.oid, collversion FROM pg_collation c
+        WHERE collprovider IN ('c', 'i') AND (c.oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass)
+          OR c.oid < 12000 AND collprovider = 'i' AND (c.oid IN (SELECT attcollation FROM pg_attribute WHERE NOT attisdropped
+              UNION SELECT unnest(indcollation) FROM pg_index UNION SELECT typcollation FROM pg_type
+              UNION SELECT unnest(partcollation) FROM pg_partitioned_table UNION SELECT rngcollation FROM pg_range)
+            OR EXISTS (SELECT FROM (\(expressions)) e (tree) WHERE strpos(tree, ':collOid ' || c.oid || ' ') > 0)))
+        ORDER BY row_number() OVER (PARTITION BY collprovider ORDER BY c.oid), c.oid LIMIT \(maximumCollations)
+        """
+
+    /// The stored expressions that can have a `COLLATE` clause.
+    private static let expressions: String = """
+        SELECT concat(indexprs, indpred) FROM pg_index UNION ALL SELECT conbin::text FROM pg_constraint
+        UNION ALL SELECT adbin::text FROM pg_attrdef UNION ALL SELECT partexprs::text FROM pg_partitioned_table
+        UNION ALL SELECT concat(polqual, polwithcheck) FROM pg_policy UNION ALL SELECT tgqual::text FROM pg_trigger
+        UNION ALL SELECT ev_action::text FROM pg_rewrite WHERE oid >= 16384
+        UNION ALL SELECT prosqlbody::text FROM pg_proc WHERE oid >= 16384
+        """
 
     static let missingFiles: String = """
         SELECT DISTINCT format('files of tablespace "%s" in database "%s"', t.spcname, d.datname)

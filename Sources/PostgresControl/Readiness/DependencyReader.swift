@@ -5,7 +5,7 @@ import Host
 actor DependencyReader {
     struct Result: Sendable {
         var dependencies: DataDependencies
-        /// Databases whose indexes were built with another version of their collation.
+        /// For each collation whose version has changed since its indexes were built: what to do.
         var staleCollations: [String]
         /// Why a database could not be read, unless that passes by itself.
         var failure: String?
@@ -25,6 +25,8 @@ actor DependencyReader {
     private var stamps: [String: FileStamp?] = [:]
     /// By database, for one that does not answer the next time.
     private var known: [String: DataDependencies] = [:]
+    /// By database, as in `Result`.
+    private var staleCollations: [String: [String]] = [:]
     private var failure: String?
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -36,7 +38,7 @@ actor DependencyReader {
         let position: LSN? = server.flushLSN ?? server.replayedLSN
         guard isDue(start: server.postmasterStartedAt, position: position) else { return nil }
         let began: ContinuousClock.Instant = .now
-        let query = DependencyQuery(version: PostgresVersion(major: server.versionNumber / 10_000))
+        let query = DependencyQuery(version: PostgresVersion(number: server.versionNumber))
         let sessions = DatabaseSessions(parameters: LocalConnection.parameters(input, timeout: Self.statementTimeout))
         guard let tables = await askCluster(query: query, sessions: sessions), let search = tables[3].rows.first else { return nil }
         let paths: [String] = tables[2].column.map { $0.hasPrefix("/") ? $0 : input.dataDirectory + "/" + $0 } + ["/usr/lib/locale"]
@@ -55,7 +57,13 @@ actor DependencyReader {
             if all.values.count < Self.maximumValues { all.values.merge(known[database]?.values ?? [:]) { first, _ in first } }
         }
         last = (.now, .now - began, server.postmasterStartedAt, position)
-        return Result(dependencies: all, staleCollations: tables[4].column, failure: failure)
+        staleCollations = staleCollations.filter { known[$0.key] != nil }
+        let defaults: [String] = tables[4].column.map {
+            "the indexes of database \"\($0)\" were built with another version of its collation; run REINDEX DATABASE, then "
+                + "ALTER DATABASE ... REFRESH COLLATION VERSION"
+        }
+        let named: [String] = tables[1].column.flatMap { staleCollations[$0] ?? [] }
+        return Result(dependencies: all, staleCollations: defaults + named, failure: failure)
     }
 
     /// Of a stopped server: the tablespaces whose volume is not mounted.
@@ -103,10 +111,17 @@ actor DependencyReader {
             for name in tables[1].column {
                 found.values["library \"\(name)\""] = libraries.missing(list: name, setting: "").isEmpty ? "installed" : "not installed"
             }
+            var stale: [String] = []
             for row in tables[2].rows.map({ $0.map { $0 ?? "" } }) {
                 let name: String = "collation \"\(row[0])\" in database \"\(database)\""
-                found.values[name] = try await describe(collation: row[1], oid: row[2], session: session)
+                let actual: (description: String?, version: String?) = try await describe(collation: row[1], oid: row[2], session: session)
+                found.values[name] = actual.description
+                guard !row[3].isEmpty, let version = actual.version, version != row[3] else { continue }
+                stale.append(
+                    "the indexes that use \(name) were built with version \(row[3]), not \(version); run REINDEX DATABASE, then "
+                        + "ALTER COLLATION \(row[1]) REFRESH VERSION")
             }
+            staleCollations[database] = stale
             guard !tables[3].rows.isEmpty else { return true }
             let again: [String] = try await session.run(DependencyQuery.missingFiles, within: Self.statementTimeout).first?.column ?? []
             found.missingFiles = tables[3].column.filter(again.contains)
@@ -123,14 +138,18 @@ actor DependencyReader {
         }
     }
 
-    private func describe(collation: String, oid: String, session: SQLSession) async throws(SQLFailure) -> String? {
-        let description: String = DependencyQuery.describe(collation: collation, version: "pg_collation_actual_version(\(oid))")
+    private func describe(
+        collation: String, oid: String, session: SQLSession
+    ) async throws(SQLFailure) -> (description: String?, version: String?) {
+        let version: String = "pg_collation_actual_version(\(oid))"
+        let question: String = "SELECT \(DependencyQuery.describe(collation: collation, version: version)), \(version)"
         do {
-            return try await session.run("SELECT " + description, within: Self.statementTimeout).first?.value
+            let row: [String?]? = try await session.run(question, within: Self.statementTimeout).first?.rows.first
+            return (row?[0], row?[1])
         } catch {
             // 22023: the operating system lacks its locale. 42704: it has just been dropped.
             guard error.state == "22023" || error.state == "42704" else { throw error }
-            return error.state == "22023" ? "not installed" : nil
+            return (error.state == "22023" ? "not installed" : nil, nil)
         }
     }
 }

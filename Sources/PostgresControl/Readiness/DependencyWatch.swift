@@ -15,6 +15,15 @@ final class DependencyWatch: Sendable {
         var settings: ResultSettings?
         /// When the server had last read its files, as `settings` were read.
         var settingsFor: String?
+
+        /// By output plugin.
+        var pluginDifferences: [String: String] {
+            guard let primary, primary.systemIdentifier == own?.dependencies.systemIdentifier else { return [:] }
+            return settings?.plugins.differences(from: primary.values) ?? [:]
+        }
+
+        /// Of a replica, from its primary.
+        var differences: [String] { (own?.dependencies.differences(from: primary) ?? []) + pluginDifferences.values.sorted() }
     }
 
     /// Limit: between two looks at what may have changed.
@@ -73,8 +82,10 @@ final class DependencyWatch: Sendable {
         readiness.dependencies = own.dependencies
         if let failure = own.failure { readiness.problems.append(.init(message: failure, blocksRestart: false, blocksPromotion: false)) }
         if server.isInRecovery {
-            readiness.add(differences: Array(own.dependencies.differences(from: known.primary).prefix(Self.maximumDifferences)))
+            input.unusablePlugins.value = known.pluginDifferences
+            readiness.add(differences: Array(known.differences.prefix(Self.maximumDifferences)))
         } else {
+            readiness.dependencies?.values.merge(known.settings?.plugins.offered(to: server.slots) ?? [:]) { first, _ in first }
             readiness.problems += Self.problems(ofPrimary: own)
         }
         // Without a difference, nothing is reported before the readiness check has run.
@@ -111,8 +122,7 @@ final class DependencyWatch: Sendable {
             state.withLock { $0.unmounted = unmounted }
         }
         let known: State = state.withLock { $0 }
-        let own: DataDependencies? = known.own?.dependencies
-        let earlier: [String] = own?.systemIdentifier == facts.data?.systemIdentifier ? own?.differences(from: known.primary) ?? [] : []
+        let earlier: [String] = known.own?.dependencies.systemIdentifier == facts.data?.systemIdentifier ? known.differences : []
         let unmounted: [String] = known.primary?.missingFiles.isEmpty == false ? [] : known.unmounted.map { "\($0) are missing" }
         guard let first = (earlier + unmounted).first else { return }
         var readiness: Readiness = facts.readiness ?? Readiness()
@@ -121,12 +131,8 @@ final class DependencyWatch: Sendable {
     }
 
     private static func problems(ofPrimary own: DependencyReader.Result) -> [Readiness.Problem] {
-        let stale: [String] = own.staleCollations.map {
-            "the indexes of database \"\($0)\" were built with another version of its collation; run REINDEX DATABASE, then "
-                + "ALTER DATABASE ... REFRESH COLLATION VERSION"
-        }
         let missing: [String] = own.dependencies.differences(from: nil)
-        return (missing + stale).prefix(maximumDifferences).map {
+        return (missing + own.staleCollations).prefix(maximumDifferences).map {
             Readiness.Problem(message: $0, blocksRestart: false, blocksPromotion: false)
         }
     }

@@ -55,7 +55,8 @@ actor ReadinessInspector {
         guard isDue || haveFilesChanged else { return result }
         if haveFilesChanged || last?.isSettled != true { asked = nil }
         let position: LSN? = server.flushLSN ?? server.replayedLSN
-        await check(state: [server.postmasterStartedAt, input.filesReadAt.value, position?.description, "\(server.connections)"])
+        let state: [String?] = [server.postmasterStartedAt, input.filesReadAt.value, position?.description, "\(server.connections)"]
+        await check(state: state, haveFilesChanged: haveFilesChanged)
         // A reload usually follows an edit, and changes the running values.
         last = (.now, server.postmasterStartedAt, result.problems.isEmpty && !haveFilesChanged)
         return result
@@ -76,7 +77,7 @@ actor ReadinessInspector {
     }
 
     /// - Parameter state: Changes with whatever a session would see, apart from the files.
-    private func check(state: [String?]) async {
+    private func check(state: [String?], haveFilesChanged: Bool) async {
         guard let version = DataDirectory.version(input.dataDirectory) else { return }
         // Taken first, so that an edit during the check causes another one.
         stamps = Dictionary(uniqueKeysWithValues: stamps.keys.map { ($0, FileStamp($0)) })
@@ -85,7 +86,9 @@ actor ReadinessInspector {
             do {
                 asked = try await ask(version: version).map { (.now, state, $0.answer, $0.settings) }
             } catch {
-                if let problem = ReadinessInspector.problem(of: error) { result.problems = [problem] }
+                // DE12: a refused login must not hide that the server would not start again.
+                let kept: [Readiness.Problem] = error.login == nil || haveFilesChanged ? [] : result.problems.filter(\.blocksRestart)
+                if let problem = ReadinessInspector.problem(of: error) { result.problems = kept + [problem] }
             }
             await session.close()
         }
@@ -120,7 +123,7 @@ actor ReadinessInspector {
     private static func problem(of failure: SQLFailure) -> Readiness.Problem? {
         if let (state, reason) = failure.login, !state.hasPrefix("57") {
             // A replica that is merely full of readers is as good a primary as any.
-            return Readiness.Problem(message: "a new session fails: \(reason)", blocksRestart: false, blocksPromotion: state != "53300")
+            return Readiness.Problem(message: LoginRefusal.prefix + reason, blocksRestart: false, blocksPromotion: state != "53300")
         }
         // Classes 58 and F0: a configuration file cannot be read at all. 42501: not by this user.
         guard let state = failure.state, state.hasPrefix("58") || state.hasPrefix("F0") || state == "42501" else { return nil }

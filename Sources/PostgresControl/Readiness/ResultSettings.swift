@@ -26,13 +26,15 @@ struct ResultSettings: Sendable {
         FROM (SELECT lower(name) COLLATE "C" AS name, setting FROM pg_file_settings
           WHERE applied AND sourcefile <> \(ServerWorker.literal(settingsFile))) f
         WHERE name LIKE '%.%' AND name !~ '^(pgbastion|auto_explain|pg_stat_[a-z]+|pgaudit|plpgsql)[.]'
-          AND split_part(name, '.', 1) NOT IN (SELECT lower(split_part(name, '.', 1)) FROM pg_settings WHERE name LIKE '%.%')
+          AND split_part(name, '.', 1) NOT IN (SELECT lower(split_part(name, '.', 1)) FROM pg_settings WHERE name LIKE '%.%');
+        \(OutputPlugins.question)
         """
     }
 
     var values: [String: String]
     /// Names and a checksum of the custom settings, such as `app.region`, in the operator's files.
     var custom: String
+    var plugins: OutputPlugins
 
     /// nil if the server does not answer, or its files cannot be parsed.
     static func read(input: PostgresSettingsInput) async -> ResultSettings? {
@@ -44,10 +46,10 @@ struct ResultSettings: Sendable {
             // The readiness check reports a server that refuses sessions.
             return nil
         }
-        guard tables.count == 3, tables[0].value == "t", let custom = tables[2].value else { return nil }
+        guard tables.count == 4, tables[0].value == "t", let custom = tables[2].value, let search = tables[3].rows.first else { return nil }
         var values: [String: String] = [:]
         for row in tables[1].rows { values[row[0] ?? ""] = row[1] }
-        return ResultSettings(values: values, custom: custom)
+        return ResultSettings(values: values, custom: custom, plugins: OutputPlugins(row: search, dataDirectory: input.dataDirectory))
     }
 
     func add(to dependencies: inout DataDependencies) {

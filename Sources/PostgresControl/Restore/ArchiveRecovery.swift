@@ -10,6 +10,8 @@ struct ArchiveRecovery: Sendable {
     struct Query: Sendable {
         var text: String
         var database: String
+        /// Runs after the query, with the settings of the private server.
+        var afterwards: (@Sendable (PostgresSettingsInput) async -> Void)?
     }
 
     let input: PostgresSettingsInput
@@ -52,8 +54,10 @@ struct ArchiveRecovery: Sendable {
         let major = DataDirectory.version(directory)?.major ?? 0
         let names = ArchiveRecovery.inheritedSettings.union(isScratch ? [] : ["shared_buffers"])
         let inherited = OperatorSettings.entries(of: names, in: ConfigurationLayout(input, major: major, copy: directory).configFile)
+        let segmentBytes: UInt64 = try await control().segmentBytes
+        let lines: [String] = inherited.map { "\($0.name) = \(SettingsText.quoted($0.value))\n" }
         let files = [
-            "postgresql.conf": inherited.map { "\($0.name) = \(SettingsText.quoted($0.value))\n" }.joined(),
+            "postgresql.conf": lines.joined() + RecoverySettings.walSizes(segmentBytes: segmentBytes),
             "pg_hba.conf": "local all all trust\n", "pg_ident.conf": "",
         ]
         for (name, text) in files { try DurableFiles.write(text, to: work + "/" + name, lasting: false) }
@@ -64,7 +68,7 @@ struct ArchiveRecovery: Sendable {
         if isScratch { own.commandLineSettings.merge(["shared_buffers": "128MB", "huge_pages": "off"]) { _, small in small } }
         let environment = try ServerEnvironment.forCopy(input, major: major, owner: isScratch ? directory : input.dataDirectory)
         let script = FetchScript(
-            restoreCommand: settings.restoreCommand ?? "false", segmentBytes: try await control().segmentBytes, major: major,
+            restoreCommand: settings.restoreCommand ?? "false", segmentBytes: segmentBytes, major: major,
             binDirectory: input.binDirectory, allowsNewTablespaces: !isScratch)
         try setAside.link(in: work, segmentBytes: script.segmentBytes)
         return RecoveryServer(
@@ -91,6 +95,7 @@ struct ArchiveRecovery: Sendable {
             .timeline(at: lsn, reached: max(control.file.timeline, control.file.minimumRecoveryTimeline))
         try await requireNoRival(
             end: WALPosition(timeline: timeline, lsn: lsn), firstTimeline: firstTimeline, server: server, control: control)
+        try requireLiveHistory(timeline: control.file.timeline, firstTimeline: firstTimeline, lastCommitAt: end.lastCommitAt)
         try requireKnownEnd(end: WALPosition(timeline: timeline, lsn: lsn), segments: segments, control: control)
         try setAside.queueForArchive(local, end: lsn, segmentBytes: control.segmentBytes, input: input)
         segments.subtract(local.map(\.number))
@@ -136,7 +141,25 @@ struct ArchiveRecovery: Sendable {
         }
     }
 
-    /// `latest` must reach what the state backup, or this node, knows to have been archived. No probe finds the loss of the newest segments.
+    /// Only pgBackRest tells when a timeline began. With another tool, a recovery to a time must not end in the span that an earlier
+    /// one abandoned. PostgreSQL notes in the history file the time of the first commit that each left out.
+    private func requireLiveHistory(timeline: TimelineID, firstTimeline: TimelineID, lastCommitAt: String?) throws(BastionError) {
+        guard !settings.isTimelineChosen, !failure.isInPlace, settings.timeline == "latest", let target = settings.target,
+            target.name == "recovery_target_time", let time = WallTime(parsing: target.value)
+        else { return }
+        let history: String = try Files.read(directory + "/pg_wal/" + TimelineHistoryFile.name(timeline)) ?? ""
+        let reached: WallTime? = lastCommitAt.flatMap { WallTime(parsing: $0) }
+        for line in history.split(separator: "\n").dropLast() {
+            guard let match = line.wholeMatch(of: /(\d+)\s\S+\sbefore (\d{4}-.*)/), let left = UInt32(match.1),
+                left >= firstTimeline.rawValue, let omitted = WallTime(parsing: String(match.2)),
+                omitted < time, reached.map({ $0 < omitted }) ?? true
+            else { continue }
+            let newest: TimelineID? = TimelineHistoryFile.parse(history).last?.timeline
+            throw failure.abandonedSpan(timeline: TimelineID(left), from: omitted, newest: newest)
+        }
+    }
+
+    /// `latest` must reach what the state backup, or this node, knows to be archived. No probe finds the loss of the newest segments.
     private func requireKnownEnd(end: WALPosition, segments: Set<UInt64>, control: ControlData) throws(BastionError) {
         guard requiresWholeArchive, !settings.startsTimeline, settings.restoreCommand != nil else { return }
         var known: [WALPosition] = archivedEnd.map { [$0] } ?? []

@@ -10,10 +10,13 @@ struct CopyTool: Sendable {
     let directory: String
     let version: PostgresVersion
     var values: [CopyMethod.Placeholder: [String]]
+    /// Added to the method's command.
+    var options: [String] = []
     private let program: String
     private let runner: ProgramRunner
     private let postgres: ProgramRunner
     private let deleter: TreeDeleter
+    private let redactor: Redactor
 
     /// Fails if the program is not installed.
     ///
@@ -25,13 +28,14 @@ struct CopyTool: Sendable {
         let name = method.command.first ?? ""
         guard let path = CopyTool.locate(program: name, environment: environment) else {
             throw BastionError(
-                .invalidConfiguration, "could not find \"\(name)\", the program of method \"\(method.name)\"",
+                .invalidConfiguration, "could not find \"\(FreeText.shown(command: name))\", the program of method \"\(method.name)\"",
                 hint: "install it, or correct the method's command")
         }
         self.method = method
         self.directory = directory
         self.version = version
         deleter = TreeDeleter(input)
+        redactor = Redactor(words: method.isPreset ? [] : FreeText.words(ofArguments: method.command), environment: environment)
         values = input.placeholders(method, directory)
         program = Paths.name(of: path)
         runner = ProgramRunner(binDirectory: Paths.parent(of: path), environment: environment)
@@ -43,7 +47,7 @@ struct CopyTool: Sendable {
         let major: Int = try await installedVersion(input: input).major
         let environment: [String: String] = try ServerEnvironment.forCopy(input, major: major, owner: input.dataDirectory)
         let name: String = method.command.first ?? ""
-        return locate(program: name, environment: environment) == nil ? name : nil
+        return locate(program: name, environment: environment) == nil ? FreeText.shown(command: name) : nil
     }
 
     private static func installedVersion(input: PostgresSettingsInput) async throws(BastionError) -> PostgresVersion {
@@ -95,9 +99,10 @@ struct CopyTool: Sendable {
         for (name, value) in values where value.count == 1 { runner.environment["PGBASTION_" + name.rawValue.uppercased()] = value[0] }
         runner.mayGoOn = hasSpace
         let deadline = Deadline.after(method.timeLimit)
-        let arguments = method.command.dropFirst().flatMap { CopyMethod.filled($0, values) } + CopyTool.linkOptions(for: method.command)
+        let added: [String] = options + CopyTool.linkOptions(for: method.command)
+        let arguments = method.command.dropFirst().flatMap { CopyMethod.filled($0, values) } + added
         let result = try await runner.run(program, arguments, within: method.timeLimit) { line throws(BastionError) in
-            reporter.read(method.hidingSecrets(line))
+            reporter.read(redactor.redact(text: line))
         }
         if result.succeeded { return try applyTablespaceMap() }
         guard hasSpace() else {
@@ -109,7 +114,7 @@ struct CopyTool: Sendable {
         guard !deadline.isOver else {
             throw BastionError(
                 .timeout, "method \"\(method.name)\" did not end within \(TypedQuantity.text(method.timeLimit))",
-                detail: result.lines.last.map { method.hidingSecrets($0) }, hint: "raise its `time_limit`")
+                detail: result.lines.last.map(redactor.redact(text:)), hint: "raise its `time_limit`")
         }
         throw failure(result)
     }
@@ -125,7 +130,7 @@ struct CopyTool: Sendable {
 
     private func failure(_ result: ProgramResult) -> BastionError {
         var error = result.error("method \"\(method.name)\" failed")
-        error.detail = error.detail.map { method.hidingSecrets($0) }
+        error.detail = error.detail.map(redactor.redact(text:))
         error.hint = "check that user \(PostgresSettingsInput.serviceUser.name) can read the backup with \"\(program)\""
         return error
     }
@@ -185,7 +190,9 @@ struct CopyTool: Sendable {
         for name in try Files.list(directory + "/pg_replslot") ?? [] {
             try deleter.delete(slot: name, dataDirectory: directory, reason: "a slot of the backup's source")
         }
-        guard FileEntry(directory).setMode(0o700) else { throw DurableFiles.failure("could not chmod", directory) }
+        // PostgreSQL takes `--allow-group-access` from the directory's mode. Not every tool restores that, but the files show it.
+        let mode: mode_t = LocalConfiguration.mode(of: directory + "/global/pg_control") == 0o640 ? 0o750 : 0o700
+        guard FileEntry(directory).setMode(mode) else { throw DurableFiles.failure("could not chmod", directory) }
     }
 
     /// Barman sets `archive_command = false` in the files it restores, and keeps the originals beside them.

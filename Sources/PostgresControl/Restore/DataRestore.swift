@@ -5,6 +5,12 @@ import Host
 
 /// Restores a backup with a configured method and recovers it to its target. The daemon and the offline commands both use it.
 package struct DataRestore: Sendable {
+    package struct ScratchResult: Sendable {
+        package let point: RecoveredPoint
+        package let rows: [[String?]]
+        package let verification: Verification?
+    }
+
     /// A process started as root runs as this user, in all its threads, until the restore returns.
     package var user: String = "postgres"
     /// A backup of another cluster is rejected.
@@ -52,9 +58,11 @@ package struct DataRestore: Sendable {
     }
 
     /// Restores into a missing or empty directory, tablespaces included, and runs `query` there. The caller deletes the directory.
+    ///
+    /// - Returns: After a query, also the verification of the copy's pages.
     package func intoScratch(
         _ directory: String, query: String?, database: String = "postgres", progress: @escaping @Sendable (JobReport) -> Void
-    ) async throws(BastionError) -> (point: RecoveredPoint, rows: [[String?]]) {
+    ) async throws(BastionError) -> ScratchResult {
         try requireEmpty(directory)
         let wasRoot = try DataRestore.switchUser(to: user, owning: [directory])
         defer { if wasRoot { pgb_resume_root() } }
@@ -62,23 +70,32 @@ package struct DataRestore: Sendable {
         let scratch = Paths.resolved(directory)
         let reporter = JobReporter(kind: "restore", progress)
         var tool = try await CopyTool(plan.method, into: scratch + "/data", input: input, owner: scratch)
-        if let backup = try await BackupCatalog.backup(for: plan, tool: tool) {
-            tool.values[.backup] = backup.label.map { [$0] }
+        let backup = try await BackupCatalog.backup(for: plan, of: expectedSystemIdentifier, tool: tool)
+        if let backup {
             for space in backup.tablespaces { try tool.map(oid: "\(space.oid)", name: space.name, to: "\(scratch)/\(space.oid)") }
         } else {
             let live = try OutsidePlace.all(of: input.dataDirectory).filter { $0.name != "pg_wal" }
             if !plan.method.mapsTablespaces { try tool.requireUnoccupied(live.map(\.path)) }
             for oid in live.map({ Paths.name(of: $0.name) }) { try tool.map(oid: oid, name: nil, to: "\(scratch)/\(oid)") }
         }
-        let settings = try await fetch(with: tool, reporter: reporter)
+        let settings = try await fetch(backup, with: tool, reporter: reporter)
         if let outside = try OutsidePlace.all(of: tool.directory).first(where: { !$0.path.hasPrefix(scratch + "/") }) {
             throw misplaced(outside, detail: "that is outside the scratch directory")
         }
-        return try await ArchiveRecovery(
+        let verification: LiveValue<Verification?> = LiveValue(nil)
+        let verify: @Sendable (PostgresSettingsInput) async -> Void = { server in
+            // Recovery goes on, and the query runs again, if the archive has grown meanwhile.
+            guard verification.value == nil else { return }
+            reporter.enter("verifying")
+            verification.value = await Verifier(input: server, bytesPerSecond: 0, progress: { reporter.read($0) }).run().result
+            reporter.enter("recovering")
+        }
+        let recovered = try await ArchiveRecovery(
             input: input, directory: tool.directory, settings: settings, reporter: reporter, isScratch: true,
-            query: query.map { ArchiveRecovery.Query(text: $0, database: database) }, servedTimelines: servedTimelines,
-            archivedEnd: archivedEnd
+            query: query.map { ArchiveRecovery.Query(text: $0, database: database, afterwards: verify) },
+            servedTimelines: servedTimelines, archivedEnd: archivedEnd
         ).run()
+        return ScratchResult(point: recovered.point, rows: recovered.rows, verification: verification.value)
     }
 
     func intoDataDirectory(reporter: JobReporter) async throws(BastionError) -> RecoveredPoint {
@@ -87,13 +104,12 @@ package struct DataRestore: Sendable {
             throw notEmpty(input.dataDirectory)
         }
         var tool = try await CopyTool(plan.method, into: staged.path, input: input, owner: input.dataDirectory)
-        let backup = try await BackupCatalog.backup(for: plan, tool: tool)
-        tool.values[.backup] = backup?.label.map { [$0] }
+        let backup = try await BackupCatalog.backup(for: plan, of: expectedSystemIdentifier, tool: tool)
         var places: [OutsidePlace] = []
         return try await staged.fill { () throws(BastionError) -> RecoveredPoint in
             for space in backup?.tablespaces ?? [] { places.append(try stage(space, for: &tool)) }
             let start = time(nil)
-            let settings = try await fetch(with: tool, reporter: reporter)
+            let settings = try await fetch(backup, with: tool, reporter: reporter)
             if backup == nil { try requireTablespaces(of: tool, writtenSince: start) }
             if let wal = staged.walDirectory { try tool.moveWAL(to: wal) }
             // PostgreSQL syncs an online backup itself when it starts.
@@ -106,7 +122,7 @@ package struct DataRestore: Sendable {
             for place in places { try settle(place, tool: tool, reporter: reporter) }
             try AutoConfiguration.delete(["recovery_min_apply_delay"], in: staged.path)
             if !keepsArchiving { try disableArchiving(in: staged.path) }
-            try RestoredData(input: input).record(point, of: staged.path)
+            try await RestoredData(input: input).record(point, of: staged.path)
             return point
         } discard: { () throws(BastionError) in
             for place in places { try deleteStagedTablespace(in: place) }
@@ -114,10 +130,19 @@ package struct DataRestore: Sendable {
     }
 
     /// Runs the method and returns the settings with which its copy is recovered.
-    private func fetch(with tool: CopyTool, reporter: JobReporter) async throws(BastionError) -> RecoverySettings {
+    private func fetch(
+        _ backup: BackupCatalog.Backup?, with tool: CopyTool, reporter: JobReporter
+    ) async throws(BastionError) -> RecoverySettings {
         var tool = tool
         let directory = tool.directory
-        if let backup = plan.backup { tool.values[.backup] = [backup] }
+        tool.values[.backup] = (plan.backup ?? backup?.label).map { [$0] }
+        let untargeted: [String] = ["--type=immediate", "--type=none", "--type=preserve"]
+        // Newer versions of pgBackRest check the backup against the timeline, and older ones reject the option for `immediate`.
+        if let timeline = backup?.timeline, timeline != "latest", plan.target != .immediate,
+            !plan.method.command.contains(where: { $0.hasPrefix("--target-timeline") || untargeted.contains($0) })
+        {
+            tool.options = ["--target-timeline=" + timeline]
+        }
         tool.values[.targetType] = plan.target.type.map { [$0] }
         tool.values[.target] = plan.target.value.map { [$0] }
         reporter.begin(plan.method)
@@ -137,7 +162,9 @@ package struct DataRestore: Sendable {
         try tool.undoConfigurationEdits()
         try AutoConfiguration.delete(RecoverySettings.names, in: directory)
         let own = plan.method.restoreCommand.map { ArchiveCommand.filled($0, tool.values) }
-        return RecoverySettings(plan: plan, restoreCommand: own ?? written?.value ?? fallbackRestoreCommand)
+        var settings = RecoverySettings(plan: plan, restoreCommand: own ?? written?.value ?? fallbackRestoreCommand)
+        if let timeline = backup?.timeline { (settings.timeline, settings.isTimelineChosen) = (timeline, true) }
+        return settings
     }
 
     // MARK: Tablespaces

@@ -9,6 +9,8 @@ struct RecoveryFailure {
     let isInPlace: Bool
     let node: String
 
+    static let timelineOptions: String = "--target-timeline, postgresql.bootstrap.recovery_target_timeline"
+
     /// Safety: the newest commits are in a segment that is not archived yet.
     private static let pushFirst: String =
         "keep every old data directory, run `pgbastion archive push` on every node that still exists, and try again"
@@ -42,11 +44,28 @@ struct RecoveryFailure {
         let way =
             gap.map { "the WAL archive has a gap: \($0); \(RecoveryFailure.fillGap). Only if no node has it, choose an earlier target" }
             ?? "the archive ends before the target, but a node may still have the rest in pg_wal: \(RecoveryFailure.pushFirst). "
-            + "Only if no node has more WAL, correct the target or choose an earlier one"
+            + "Only if no node has more WAL, \(wholeArchive)correct the target or choose an earlier one"
         return BastionError(
             gap == nil ? .notFound : .corrupt, "could not recover the backup to \(settings.targetText): the WAL ends before it",
             detail: explain(log).detail,
             hint: way + ", which discards every commit after it" + (isInPlace ? " and needs the backup restored again" : ""))
+    }
+
+    /// PostgreSQL recognizes a time only by a later commit, which an idle database lacks.
+    private var wholeArchive: String {
+        guard settings.target?.name == "recovery_target_time" else { return "" }
+        guard !isInPlace else { return "remove recovery_target_time, which keeps every archived commit; or " }
+        guard settings.timeline != "latest" else { return "use the recovery target `latest`, which keeps every archived commit; or " }
+        return "use the recovery target `latest` with the target timeline \(settings.timeline), which keeps every commit of that timeline; "
+            + "or name a later timeline that was live at the target; or "
+    }
+
+    func abandonedSpan(timeline: TimelineID, from omitted: WallTime, newest: TimelineID?) -> BastionError {
+        BastionError(
+            .preconditionFailed, "could not recover the backup to \(settings.targetText): the WAL archive has more than one history",
+            detail: "an earlier recovery abandoned the commits of timeline \(timeline) from \(omitted.preciseText) on",
+            hint: "if the target is before that recovery, name timeline \(timeline) (\(RecoveryFailure.timelineOptions)); "
+                + "otherwise name timeline \(newest ?? timeline), which leaves those commits out")
     }
 
     private static let fillGap: String = "run `pgbastion archive push --all` on every node that still exists, or put the segment back"

@@ -48,9 +48,14 @@ struct RecoveryServer: Sendable {
     static let parameterChange: String = "hot standby is not possible because"
 
     private func arguments(_ settings: RecoverySettings, control: ControlData, promotes: Bool) throws(BastionError) -> [String] {
+        var settings = settings
+        // A number needs its history file, which an archive that began on that timeline may lack.
+        if settings.timeline == "\(max(control.file.timeline, control.file.minimumRecoveryTimeline))" { settings.timeline = "current" }
         let hasLogicalSlots = try SlotFile.all(in: input.dataDirectory).contains { $0.file?.isLogical == true }
+        let version: PostgresVersion = DataDirectory.version(input.dataDirectory) ?? .oldest
         let command = PostmasterCommand(
-            input: input, layout: ConfigurationLayout(input, major: 0), control: control, hasLogicalSlots: hasLogicalSlots)
+            input: input, version: version, layout: ConfigurationLayout(input, major: 0), control: control,
+            hasLogicalSlots: hasLogicalSlots)
         var fixed = [
             "restore_command=\(archive.command)", "hot_standby=\(promotes ? "off" : "on")", "recovery_target_action=promote",
             "recovery_min_apply_delay=0", "recovery_end_command=", "archive_cleanup_command=", "wal_retrieve_retry_interval=3s",
@@ -60,7 +65,7 @@ struct RecoveryServer: Sendable {
             "logging_collector=off", "log_destination=stderr", "log_min_messages=warning", "lc_messages=C", "log_line_prefix=",
         ]
         // Reading ahead would fail on a damaged segment behind the target.
-        if promotes, DataDirectory.version(input.dataDirectory)?.hasRecoveryPrefetch == true { fixed.append("recovery_prefetch=off") }
+        if promotes, version.hasRecoveryPrefetch { fixed.append("recovery_prefetch=off") }
         return command.arguments + (fixed + settings.commandLine.map { "\($0.name)=\($0.value)" }).flatMap { ["-c", $0] }
     }
 
@@ -92,7 +97,9 @@ struct RecoveryServer: Sendable {
             throw error.error("could not read the recovered position as role \"\(input.superuser)\"")
         }
         guard row.count == 3, promotes || isStalled || row[0] == "t" else { return nil }
-        return End(lsn: row[1].flatMap { LSN($0) }, lastCommitAt: row[2], rows: try await runQuery())
+        let rows: [[String?]] = try await runQuery()
+        await query?.afterwards?(input)
+        return End(lsn: row[1].flatMap { LSN($0) }, lastCommitAt: row[2], rows: rows)
     }
 
     /// The startup process sleeps in this wait event only after both the archive and `pg_wal` have run out.

@@ -9,6 +9,8 @@ struct RecoverySettings: Sendable {
     var target: (name: String, value: String)?
     var timeline: String = "latest"
     var inclusive: String = "on"
+    /// `timeline` was chosen with the knowledge of when each one was live.
+    var isTimelineChosen: Bool = false
 
     static let targetNames: [String] = ["", "_lsn", "_name", "_time", "_xid"].map { "recovery_target" + $0 }
     /// Settings that restore tools write into `postgresql.auto.conf`.
@@ -25,6 +27,12 @@ struct RecoverySettings: Sendable {
     var targetText: String {
         guard let target else { return "latest" }
         return target.name == "recovery_target" ? target.value : "\(target.name.trimmingPrefix("recovery_target_"))=\(target.value)"
+    }
+
+    /// For a `postgresql.conf` of our own. PostgreSQL does not start with less than two segments, which its defaults may be.
+    static func walSizes(segmentBytes: UInt64) -> String {
+        let megabytes: UInt64 = segmentBytes >> 20
+        return 2 * megabytes <= 80 ? "" : "min_wal_size = \(2 * megabytes)MB\nmax_wal_size = \(max(1024, 8 * megabytes))MB\n"
     }
 
     /// PostgreSQL rejects an empty target that follows a real one, so the real one comes last.

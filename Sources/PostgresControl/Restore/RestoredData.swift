@@ -65,7 +65,7 @@ struct RestoredData: Sendable {
         let point = try await recovery.run().point
         if request.allowsTarget { try ArchiveLedger(input: input).write(nil) }
         if request.allowsTarget { try AutoConfiguration.delete(["recovery_min_apply_delay"], in: directory) }
-        try record(point, of: directory)
+        try await record(point, of: directory)
         return point
     }
 
@@ -78,12 +78,15 @@ struct RestoredData: Sendable {
     }
 
     /// Stores the result, and creates the configuration files that a backup of Debian's layout lacks.
-    func record(_ point: RecoveredPoint, of directory: String) throws(BastionError) {
+    func record(_ point: RecoveredPoint, of directory: String) async throws(BastionError) {
         let layout = layout(of: directory)
         try DurableFiles.remove(input.doubtMark)
         if layout.configFile.hasPrefix(directory + "/") { try DurableFiles.remove(input.adoptedFile) }
         try AccessRuleFiles(input: input, layout: layout).writeFirstRules()
-        if !Files.exists(layout.configFile) { try DurableFiles.write("", to: layout.configFile) }
+        if !Files.exists(layout.configFile) {
+            let segmentBytes: UInt64 = try await ControlData(directory: directory, input: input).segmentBytes
+            try DurableFiles.write(RecoverySettings.walSizes(segmentBytes: segmentBytes), to: layout.configFile)
+        }
         try DurableFiles.write(try OwnJSON.encode(point, input.recoveredPointFile), to: input.recoveredPointFile)
     }
 

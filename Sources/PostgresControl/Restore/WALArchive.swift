@@ -8,6 +8,7 @@ struct WALArchive: Sendable {
     private let workDirectory: String
     private let dataDirectory: String
     private let shell: ProgramRunner
+    private let redactor: Redactor
 
     /// Limit: `restore_command` cannot list files. These distances behind the last segment are always probed, and the others up to
     /// `farthestProbe` for as long as `probeTime` lasts.
@@ -17,6 +18,7 @@ struct WALArchive: Sendable {
 
     init(script: FetchScript, workDirectory: String, dataDirectory: String, environment: [String: String]) throws(BastionError) {
         self.script = script
+        redactor = Redactor(words: FreeText.words(ofCommand: script.restoreCommand), environment: environment)
         self.workDirectory = workDirectory
         self.dataDirectory = dataDirectory
         shell = ProgramRunner(binDirectory: "/bin", environment: environment, workingDirectory: dataDirectory)
@@ -40,7 +42,7 @@ struct WALArchive: Sendable {
     func checkErrors() throws(BastionError) {
         func reason(_ file: String) throws(BastionError) -> String? {
             try Files.read(workDirectory + "/" + file)
-                .map { Redactor().redact(text: $0).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+                .map { redactor.redact(text: $0).split(whereSeparator: \.isWhitespace).joined(separator: " ") }
         }
         if let reason = try reason("archive-damage") {
             throw BastionError(

@@ -4,17 +4,29 @@ import Synchronization
 
 /// Looks up roles, free connection slots and commits for the proxies, on a connection that no action or health check waits for.
 final class CredentialReader: Sendable {
+    private struct Lookup {
+        var role: String
+        var continuation: CheckedContinuation<RoleCredentials?, Never>
+    }
+
+    private static let unknownRole: RoleCredentials = RoleCredentials(secret: nil, isExpired: false, memberOf: [])
     private static let timeout: Duration = .seconds(2)
     /// Limit: lookups that wait for the connection.
     private static let maximumWaiting: Int = 1024
+    /// Limit: roles of one statement.
+    private static let batchSize: Int = 128
 
-    /// One row for each role that `$1` is a member of. The cast truncates the name as PostgreSQL does at login.
+    /// One row for each role that a name in `$1` is a member of. The cast truncates a name as PostgreSQL does at login. The array keeps
+    /// the planner from reading all memberships.
     private static let statement: String = """
-        WITH RECURSIVE own AS (SELECT oid FROM pg_catalog.pg_authid WHERE rolname = $1::pg_catalog.text::pg_catalog.name),
-          roles(oid) AS (SELECT oid FROM own UNION SELECT m.roleid FROM pg_catalog.pg_auth_members m JOIN roles r ON m.member = r.oid)
-        SELECT a.rolname, CASE WHEN own.oid = a.oid THEN a.rolpassword END, own.oid = a.oid AND a.rolvaliduntil < pg_catalog.now(),
-          own.oid = a.oid AND a.rolsuper
-        FROM roles JOIN pg_catalog.pg_authid a USING (oid), own
+        SELECT asked.number, own.rolpassword, own.rolvaliduntil < pg_catalog.now(), own.rolsuper, granted.name
+        FROM pg_catalog.unnest($1::pg_catalog.text[]) WITH ORDINALITY asked (name, number)
+        JOIN pg_catalog.pg_authid own ON own.rolname = asked.name::pg_catalog.name,
+        LATERAL (
+          WITH RECURSIVE roles (oid) AS (
+            SELECT own.oid
+            UNION SELECT pg_catalog.unnest(ARRAY(SELECT m.roleid FROM pg_catalog.pg_auth_members m WHERE m.member = r.oid)) FROM roles r)
+          SELECT pg_catalog.pg_get_userbyid(oid) FROM roles) granted (name)
         """
 
     private static let slotStatement: String = """
@@ -26,10 +38,16 @@ final class CredentialReader: Sendable {
 
     private let session: SQLSession
     private let waiting: Atomic<Int> = Atomic(0)
+    /// Those that have arrived while a statement runs; nil while none does.
+    private let lookups: Mutex<[Lookup]?> = Mutex(nil)
 
     init(input: PostgresSettingsInput) {
         session = SQLSession(label: "credentials") {
-            LocalConnection.parameters(input, timeout: CredentialReader.timeout, inheriting: "client_min_messages")
+            var parameters: [String: String] = LocalConnection.parameters(
+                input, timeout: CredentialReader.timeout, inheriting: "client_min_messages")
+            // The planner overestimates a recursive query, and compiling one takes far longer than running it.
+            parameters["options", default: ""] += " -c jit=off"
+            return parameters
         }
     }
 
@@ -58,20 +76,57 @@ final class CredentialReader: Sendable {
         }
     }
 
-    /// - Returns: nil if the server did not answer within 2 s.
+    /// Lookups that arrive while a statement runs share the next one.
+    ///
+    /// - Returns: nil if the server did not answer a statement within 2 s.
     func credentials(of role: String) async -> RoleCredentials? {
         // libpq would cut the name at a zero byte, and look up another role.
-        guard !role.utf8.contains(0) else { return RoleCredentials(secret: nil, isExpired: false, memberOf: []) }
-        let deadline: Deadline = .after(CredentialReader.timeout)
+        guard !role.utf8.contains(0) else { return Self.unknownRole }
         defer { waiting.subtract(1, ordering: .relaxed) }
         guard waiting.add(1, ordering: .relaxed).newValue <= CredentialReader.maximumWaiting else { return nil }
-        do {
-            let rows: [[String?]] = try await session.run(statement: CredentialReader.statement, value: role, by: deadline).rows
-            return RoleCredentials(
-                secret: rows.compactMap { $0[1] }.first.map { Secret($0) }, isExpired: rows.contains { $0[2] == "t" },
-                memberOf: Set(rows.compactMap { $0[0] }), isSuperuser: rows.contains { $0[3] == "t" })
+        // Safety: a name that the database's encoding cannot represent fails its statement, and any client can send one.
+        guard role.utf8.allSatisfy({ $0 < 0x80 }) else { return await read(roles: [role])?.first }
+        return await withCheckedContinuation { continuation in
+            let isFirst: Bool = lookups.withLock { lookups in
+                let earlier: [Lookup]? = lookups
+                lookups = (earlier ?? []) + [Lookup(role: role, continuation: continuation)]
+                return earlier == nil
+            }
+            if isFirst { Task { await self.answerLookups() } }
+        }
+    }
+
+    private func answerLookups() async {
+        while let batch = takeBatch() {
+            let found: [RoleCredentials]? = await read(roles: batch.map(\.role))
+            for (index, lookup) in batch.enumerated() { lookup.continuation.resume(returning: found?[index]) }
+        }
+    }
+
+    private func takeBatch() -> [Lookup]? {
+        lookups.withLock { lookups in
+            let all: [Lookup] = lookups ?? []
+            lookups = all.isEmpty ? nil : Array(all.dropFirst(Self.batchSize))
+            return all.isEmpty ? nil : Array(all.prefix(Self.batchSize))
+        }
+    }
+
+    /// - Returns: One value for each role.
+    private func read(roles: [String]) async -> [RoleCredentials]? {
+        let names: String = roles.map { "\"" + $0.escaping("\"\\", with: "\\") + "\"" }.joined(separator: ",")
+        var found: [RoleCredentials] = Array(repeating: Self.unknownRole, count: roles.count)
+        do throws(SQLFailure) {
+            for row in try await session.run(statement: Self.statement, value: "{\(names)}", by: .after(Self.timeout)).rows {
+                guard let number = row[0].flatMap({ Int($0) }), found.indices.contains(number - 1), let name = row[4] else { return nil }
+                found[number - 1].secret = row[1].map { Secret($0) }
+                found[number - 1].isExpired = row[2] == "t"
+                found[number - 1].isSuperuser = row[3] == "t"
+                found[number - 1].memberOf.insert(name)
+            }
+            return found
         } catch {
-            return nil
+            // Source: untranslatable_character, in "PostgreSQL Error Codes".
+            return error.state == "22P05" && roles.count == 1 ? [Self.unknownRole] : nil
         }
     }
 }

@@ -2,6 +2,9 @@ import ClusterModel
 
 /// Short sessions in each database of one server.
 struct DatabaseSessions: Sendable {
+    /// Limit: of a batch that recovery cancels.
+    private static let conflictAttempts: Int = 10
+
     /// libpq's parameters; `dbname` is where the databases are listed.
     let parameters: [String: String]
 
@@ -29,12 +32,22 @@ struct DatabaseSessions: Sendable {
     ) async throws(BastionError) -> [SQLTable] {
         let session: SQLSession = session(in: database)
         do {
-            let tables: [SQLTable] = try await session.run(batch, within: timeout)
+            let tables: [SQLTable] = try await Self.run(batch, on: session, within: timeout)
             await session.close()
             return tables
         } catch {
             await session.close()
             throw error.error("could not \(purpose)" + (database.map { " in database \"\($0)\"" } ?? ""))
         }
+    }
+
+    /// Repeats what a recovery conflict has canceled. That happens only on a standby, where a batch changes nothing.
+    static func run(_ batch: String, on session: SQLSession, within timeout: Duration) async throws(SQLFailure) -> [SQLTable] {
+        for _ in 1..<conflictAttempts {
+            do { return try await session.run(batch, within: timeout) } catch {
+                guard error.message.contains("conflict with recovery") else { throw error }
+            }
+        }
+        return try await session.run(batch, within: timeout)
     }
 }

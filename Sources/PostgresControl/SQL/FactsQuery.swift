@@ -9,10 +9,13 @@ struct FactsQuery: Sendable {
     /// `batch` and a fifth table, which is expensive and changes only with `settingsGeneration`.
     let batchWithSettings: String
 
-    init(version: PostgresVersion, replicationUser: String, certificate: String) {
+    init(version: PostgresVersion, replicationUser: String) {
+        // A verification holds up no change.
+        let verifier: String = ServerWorker.literal(Verifier.applicationName)
         let baseBackup =
             version.hasBaseBackupProgress
-            ? "EXISTS (SELECT FROM pg_stat_progress_basebackup)" : "false"
+            ? "EXISTS (SELECT FROM pg_stat_progress_basebackup JOIN pg_stat_activity USING (pid) WHERE application_name <> \(verifier))"
+            : "false"
         preparation = """
             PREPARE pgbastion_server AS SELECT current_setting('server_version_num'), pg_backend_pid(), r.rec,
               CASE WHEN NOT r.rec THEN pg_current_wal_flush_lsn() END,
@@ -26,7 +29,7 @@ struct FactsQuery: Sendable {
               y.min_recovery_end_lsn, y.min_recovery_end_timeline,
               pg_snapshot_xmax(pg_current_snapshot()), current_setting('recovery_min_apply_delay')
             FROM pg_control_checkpoint() c, pg_control_recovery() y, (SELECT pg_is_in_recovery() AS rec) r,
-              (SELECT count(*) FILTER (WHERE application_name NOT IN ('pgbastion', 'pgbastion_slots')) AS clients,
+              (SELECT count(*) FILTER (WHERE application_name NOT IN ('pgbastion', 'pgbastion_slots', \(verifier))) AS clients,
                 min(xact_start) AS oldest FROM pg_stat_activity
                 WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()) a;
             PREPARE pgbastion_receiver AS
@@ -36,8 +39,9 @@ struct FactsQuery: Sendable {
             SELECT application_name, client_addr, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
               extract(epoch FROM replay_lag),
               CASE WHEN usename = \(ServerWorker.literal(replicationUser)) AND client_addr IS NOT NULL
-                THEN (SELECT ssl FROM pg_stat_ssl s WHERE s.pid = r.pid) END
-            FROM pg_stat_replication r ORDER BY application_name, pid;
+                THEN (SELECT ssl FROM pg_stat_ssl s WHERE s.pid = r.pid) END, r.pid, held.slot_name, held.slot_type
+            FROM pg_stat_replication r LEFT JOIN LATERAL (SELECT slot_name, slot_type FROM pg_replication_slots
+              WHERE active_pid = r.pid ORDER BY slot_type LIMIT 1) held ON true ORDER BY application_name, pid;
             PREPARE pgbastion_slots AS SELECT slot_name, slot_type = 'physical', active, restart_lsn, wal_status,
               CASE WHEN pg_is_in_recovery() THEN pg_wal_lsn_diff(pg_last_wal_replay_lsn(), restart_lsn)
                 ELSE pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn) END,
@@ -49,11 +53,11 @@ struct FactsQuery: Sendable {
         let executions: String = "EXECUTE pgbastion_server; EXECUTE pgbastion_receiver; EXECUTE pgbastion_replicas; EXECUTE pgbastion_slots"
         batch = executions
         // A file that differs from the command line counts as pending for PostgreSQL, although a restart would not take it.
+        // From version 19 on, `pg_control_init` tells whether `initdb` enabled checksums, whatever `pg_checksums` has done since.
         batchWithSettings = """
             \(executions);
-            SELECT s.system_identifier, i.data_page_checksum_version, i.bytes_per_wal_segment, p.pending, p.foreign_values,
-              \(FactsQuery.commandLineValues), current_setting('ssl'),
-              current_setting('ssl_cert_file') = \(ServerWorker.literal(certificate))
+            SELECT s.system_identifier, current_setting('data_checksums'), i.bytes_per_wal_segment, p.pending, p.foreign_values,
+              \(FactsQuery.commandLineValues), current_setting('ssl')
             FROM pg_control_system() s, pg_control_init() i,
               (SELECT string_agg(name, ',' ORDER BY name) FILTER (WHERE pending_restart) AS pending,
                 \(FactsQuery.foreignValues) AS foreign_values FROM pg_settings WHERE source <> 'command line') p
@@ -85,7 +89,7 @@ struct FactsQuery: Sendable {
     /// - Parameter tables: Those of `batchWithSettings`.
     func read(_ tables: [SQLTable]) throws(SQLFailure) -> Answer {
         guard tables.count == 5, let row = tables[0].rows.first, row.count == FactsQuery.serverColumns,
-            let settings = tables[4].rows.first?.map({ $0 ?? "" }), settings.count == 8
+            let settings = tables[4].rows.first?.map({ $0 ?? "" }), settings.count == 7
         else { throw FactsQuery.unreadable }
         func text(_ column: Int) -> String { row[column] ?? "" }
         guard let number = Int(text(0)), let system = UInt64(settings[0]), let timeline = UInt32(text(18)),
@@ -113,9 +117,7 @@ struct FactsQuery: Sendable {
         server.postmasterStartedAt = row[15]
         server.transactions = row[21].flatMap { UInt64($0) }
         server.applyDelay = text(22) == "0" ? nil : row[22]
-        var encryption = EncryptionFacts(isOn: settings[6] == "on")
-        encryption.isForMembers = encryption.isOn && settings[7] == "t" ? true : nil
-        server.encryption = encryption
+        server.encryption = EncryptionFacts(isOn: settings[6] == "on")
         server.receiver = tables[1].rows.first.map(FactsQuery.receiver)
         server.replicas = tables[2].rows.map(FactsQuery.replica)
         server.slots = tables[3].rows.map(FactsQuery.slot)
@@ -123,7 +125,7 @@ struct FactsQuery: Sendable {
             systemIdentifier: system, state: inRecovery ? .inArchiveRecovery : .inProduction,
             timeline: TimelineID(timeline), checkpointLSN: checkpoint, redoLSN: redo,
             minimumRecoveryLSN: row[19].flatMap { LSN($0) } ?? .zero,
-            minimumRecoveryTimeline: TimelineID(UInt32(text(20)) ?? 0), hasChecksums: (Int(settings[1]) ?? 0) != 0,
+            minimumRecoveryTimeline: TimelineID(UInt32(text(20)) ?? 0), hasChecksums: settings[1] == "on",
             logHints: text(10) == "on")
         return Answer(server: server, control: control, segmentBytes: bytes, foreign: foreign, filesReadAt: text(14))
     }
@@ -176,6 +178,7 @@ struct FactsQuery: Sendable {
         replica.replayLSN = row[7].flatMap { LSN($0) }
         replica.replayLagSeconds = row[8].flatMap { Double($0) }
         replica.isEncrypted = row[9].map { $0 == "t" }
+        replica.sender = row[10].flatMap { Int32($0) }.map { WALSenderFacts(pid: $0, slot: row[11], isLogical: row[12] == "logical") }
         return replica
     }
 

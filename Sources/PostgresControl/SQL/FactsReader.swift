@@ -17,7 +17,6 @@ actor FactsReader {
     private var control: (stamp: FileStamp, data: ControlData)?
     private var histories: [TimelineID: [TimelineSwitch]] = [:]
     private var postmasterWatch = PostmasterWatch()
-    private var operatorsTLS: (readAt: String, isMentioned: Bool)?
     private var operatorsValues: (readAt: String, values: OperatorSettings.CommandLineValues)?
     private var roleCheck: RoleCheck = RoleCheck()
     private var query: (version: PostgresVersion, query: FactsQuery)?
@@ -44,14 +43,6 @@ actor FactsReader {
         unlogged = UnloggedWatch(input: input)
     }
 
-    /// Whether the operator's files say something about TLS, which counts before our own file takes it over. Read once for each reload.
-    private func decidesAboutTLS(_ readAt: String, _ version: PostgresVersion) -> Bool {
-        if let known = operatorsTLS, known.readAt == readAt { return known.isMentioned }
-        let isMentioned = OperatorSettings.decideAboutTLS(ConfigurationLayout(input, major: version.major), input)
-        operatorsTLS = (readAt, isMentioned)
-        return isMentioned
-    }
-
     /// Read once for each reload.
     private func ownValues(readAt: String, version: PostgresVersion) -> OperatorSettings.CommandLineValues {
         if let known = operatorsValues, known.readAt == readAt { return known.values }
@@ -75,6 +66,7 @@ actor FactsReader {
         if facts.dataDirectory == .present { await readServer(into: &facts) } else { probe.disable() }
         await look.complete(&facts)
         await unlogged.complete(facts: &facts)
+        if let server = facts.server { access.slotReaders.startIfDue(server: server) }
         return facts
     }
 
@@ -113,9 +105,6 @@ actor FactsReader {
                 await access.update(
                     readAt: answer.filesReadAt, offersTLS: server.encryption?.isOn == true, version: version, session: session)
                 facts.server = server
-                if facts.server?.encryption?.isForMembers == true, decidesAboutTLS(answer.filesReadAt, version) {
-                    facts.server?.encryption?.isForMembers = nil
-                }
                 input.starts.succeed()
                 return
             } catch let failure as SQLFailure {
@@ -191,22 +180,22 @@ actor FactsReader {
 
     private func query(for version: PostgresVersion) -> FactsQuery {
         if let query, query.version == version { return query.query }
-        let new = FactsQuery(
-            version: version, replicationUser: input.replicationUser, certificate: input.certificate?.certificate ?? "")
+        let new = FactsQuery(version: version, replicationUser: input.replicationUser)
         query = (version, new)
         return new
     }
 
     private func completed(_ answer: FactsQuery.Answer, version: PostgresVersion) throws(BastionError) -> ServerFacts {
         var server = answer.server
-        let waiting = PostmasterCommand.differences(of: answer.foreign, input: input)
+        let waiting = PostmasterCommand.differences(of: answer.foreign, input: input, version: version)
         if !waiting.isEmpty {
             server.pendingRestartSettings = Set((server.pendingRestartSettings ?? []) + waiting).sorted()
             server.pendingRestart = true
         }
         let adopted = try adoptedConfiguration()
         server.commandLineWanted = try CommandLineFile.next(
-            input, adopted: AdoptedConfiguration.settings(adopted, own: ownValues(readAt: answer.filesReadAt, version: version)))
+            input, version: version,
+            adopted: AdoptedConfiguration.settings(adopted, own: ownValues(readAt: answer.filesReadAt, version: version)))
         if server.isInRecovery {
             server.foundInRecovery = adopted?.foundInRecovery
             let position = max(server.receivedLSN ?? .zero, server.replayedLSN ?? .zero)
@@ -257,6 +246,8 @@ actor FactsReader {
         identity.inode = inode
         // The facts are read before anything else is done on a node that is new.
         try DurableFiles.makeDirectory(input.ownDirectory)
+        // The directory may have been moved to another disk, with its damaged pages.
+        try DamageRecord.extend(to: identity.id, input: input)
         try identity.write(input.dataIDFile)
         return identity.id
     }

@@ -14,6 +14,8 @@ struct SQLFailure: Error, Sendable {
     var isPortClosed: Bool = false
     /// The SQLSTATE and message with which the server refused the connection.
     var login: (state: String, reason: String)?
+    /// The file of PostgreSQL's source that raised that error.
+    var source: String?
 
     func error(_ what: String) -> BastionError {
         let code: ErrorCode =
@@ -41,6 +43,7 @@ extension SQLFailure {
         }
         self.init(kind: .notConnected, message: line.replacing("\(match.1): ", with: "").description.trimmedLine)
         login = (String(match.1), String(match.2).trimmedLine)
+        source = lines.last?.firstMatch(of: /([a-z0-9_-]+[.]c):[0-9]+$/).map { String($0.1) }
         dependsOnDatabase = DatabaseChoice.mayTryNext(after: String(match.1))
     }
 }

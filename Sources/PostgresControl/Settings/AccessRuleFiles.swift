@@ -63,16 +63,48 @@ struct AccessRuleFiles: Sendable {
         return try Files.read(markFile)
     }
 
+    /// The operator's text, if it is what the server has loaded and was edited since the rules of `order` were written.
+    func editedText(since order: AccessOrder, loaded: RuleLines) throws(BastionError) -> AccessText? {
+        guard input.managesHBA, !isInTrial, let written = order.text, try appliedMark() == order.mark else { return nil }
+        var own: AccessText = try operatorText()
+        if written.ident == nil { own.ident = nil }
+        do throws(BastionError) {
+            let edited: RuleLines = try lines(of: own).redacted
+            let unedited: RuleLines = try lines(of: written).redacted
+            return edited == loaded && edited != unedited && !edited.hba.isEmpty ? own : nil
+        } catch {
+            // `AccessWatch` and `hba diff` report a text that does not parse.
+            return nil
+        }
+    }
+
     func remember(mark: String) throws(BastionError) {
         try DurableFiles.makeDirectory(input.ownDirectory)
         try DurableFiles.update(mark, at: markFile)
+    }
+
+    /// What admits the clients of a server that has no rules of the operator: a password, and TLS beyond loopback if it will offer TLS.
+    var clientRules: String {
+        let everybody: String = "host all all all scram-sha-256\n"
+        guard willOfferTLS else { return everybody }
+        return "host all all 127.0.0.0/8 scram-sha-256\nhost all all ::1/128 scram-sha-256\nhostnossl all all all reject\n" + everybody
+    }
+
+    /// As `SettingsApplier` will decide it.
+    private var willOfferTLS: Bool {
+        let names: Set<String> = SettingsApplier.encryptionNames
+        let given: [String: String] = input.firstParameters.filter { names.contains($0.key) }
+        let written: [OperatorSettings.Entry] = [layout.configFile, Paths.parent(of: layout.configFile) + "/postgresql.auto.conf"]
+            .flatMap { OperatorSettings.entries(of: names, in: $0) }
+        guard !given.isEmpty || !written.isEmpty else { return input.certificate != nil }
+        return OperatorSettings.isOn(value: given["ssl"] ?? written.last { $0.name == "ssl" }?.value)
     }
 
     /// For data that came without `pg_hba.conf`. The cluster's rules, if it has any, replace these before the server starts.
     func writeFirstRules() throws(BastionError) {
         guard input.managesHBA, !Files.exists(layout.hbaFile) else { return }
         try DurableFiles.remove(markFile)
-        try DurableFiles.write(LocalConfiguration.firstRules, to: layout.hbaFile)
+        try DurableFiles.write("local all all peer\n" + clientRules, to: layout.hbaFile)
     }
 
     /// Copies what `text` is about to replace, and deletes the oldest copies.

@@ -17,6 +17,8 @@ package struct LocalAccess: Sendable, Hashable, Codable {
     package var lines: RuleLines
     /// Set if the server's configuration names a certificate that is neither pgbastion's nor Debian's snakeoil.
     package var certificate: ServerCertificate?
+    /// `AccessFacts.version`
+    var version: UInt64?
 }
 
 /// Reads the access rules whenever the server has read them: at a start and at a reload. PostgreSQL keeps its old rules if the new file
@@ -40,23 +42,43 @@ final class AccessWatch: Sendable {
           current_setting('ssl_tls13_ciphers', true)
         """
 
+    let slotReaders: SlotReaderWatch
     private let input: PostgresSettingsInput
     private let tunnelKey: [UInt8] = (0..<32).map { _ in UInt8.random(in: .min ... .max) }
     /// Changed only by the health check, which runs once at a time.
     private let state: LiveValue<State> = LiveValue(State())
 
-    init(input: PostgresSettingsInput) { self.input = input }
+    init(input: PostgresSettingsInput) { (self.input, slotReaders) = (input, SlotReaderWatch(input: input)) }
 
-    var current: LocalAccess? { state.value.current }
+    var current: LocalAccess? {
+        var access: LocalAccess? = state.value.current
+        let readers: [SlotReaders] = slotReaders.readers
+        guard !readers.isEmpty else { return access }
+        access?.published.access.slotReaders = readers
+        access?.published.digest += SHA256.hex("\(readers)").prefix(8)
+        return access
+    }
 
     var facts: AccessFacts? {
         let state: State = state.value
         guard state.current != nil || state.problem != nil else { return nil }
-        return AccessFacts(digest: state.current?.published.digest, rulesDigest: state.current?.lines.digest, problem: state.problem)
+        var facts = AccessFacts(digest: current?.published.digest, rulesDigest: state.current?.lines.digest, problem: state.problem)
+        facts.distinctRulesDigest = state.current?.lines.withoutDuplicates.digest
+        facts.version = state.current?.version
+        return facts
     }
 
     /// For a daemon that starts while the file has an error.
     private var lastGoodFile: String { input.ownDirectory + "/access-rules-in-force.json" }
+
+    private var lastGood: LocalAccess? {
+        do throws(BastionError) {
+            guard let text = try Files.read(lastGoodFile) else { return nil }
+            return try OwnJSON.decode(LocalAccess.self, text, lastGoodFile)
+        } catch {
+            return nil
+        }
+    }
 
     /// The rules of a running server.
     ///
@@ -100,7 +122,7 @@ final class AccessWatch: Sendable {
     private func stoppedOccasion(hbaFile: String) -> Occasion { .stopped([FileStamp(hbaFile), FileStamp(input.settingsFile)]) }
 
     private func record(_ found: Result<LocalAccess, BastionError>, for occasion: Occasion, layout: ConfigurationLayout) {
-        var next: State = State(current: current, occasion: occasion, hbaFile: layout.hbaFile)
+        var next: State = State(current: state.value.current, occasion: occasion, hbaFile: layout.hbaFile)
         do throws(BastionError) {
             switch found {
             case .success(let new):
@@ -111,8 +133,7 @@ final class AccessWatch: Sendable {
                 if hasChanged { try DurableFiles.write(try OwnJSON.encode(stored, lastGoodFile), to: lastGoodFile, lasting: false) }
             case .failure(let error):
                 next.problem = error.message
-                guard next.current == nil, let text = try Files.read(lastGoodFile) else { break }
-                next.current = try OwnJSON.decode(LocalAccess.self, text, lastGoodFile)
+                next.current = next.current ?? lastGood
             }
         } catch {
             // Without that file, a restarted daemon has no rules until `pg_hba.conf` is corrected, and says why.
@@ -136,15 +157,25 @@ final class AccessWatch: Sendable {
             let (tls, certificate): (ServerTLS, ServerCertificate?) = encryption(layout: layout, isOn: offersTLS)
             var access: ServerAccess = ServerAccess(rules: rules, tls: tls)
             access.tlsLimits = tls == .off ? nil : limits
+            if tls == .customCertificate { access.pins = certificate.flatMap(pins) }
             if access.needsPassThrough { access.tunnel = input.proxyPort.map { TunnelEntrance(port: $0, key: tunnelKey) } }
             // A renewed certificate has the same path.
             let issue: String = certificate.map { "\($0) \(String(describing: FileStamp($0.certificate)))" } ?? ""
             let digest: String = String(SHA256.hex(try OwnJSON.encode(access, layout.hbaFile) + issue).prefix(16))
             return .success(
-                LocalAccess(published: PublishedAccess(digest: digest, access: access), lines: lines.redacted, certificate: certificate))
+                LocalAccess(
+                    published: PublishedAccess(digest: digest, access: access), lines: lines.redacted,
+                    certificate: certificate?.certificate.hasSuffix("/ssl-cert-snakeoil.pem") == true ? nil : certificate,
+                    version: ManagedBlock.mark(in: text).flatMap { UInt64($0.prefix { $0 != " " }) }))
         } catch {
             return .failure(error)
         }
+    }
+
+    private func pins(of certificate: ServerCertificate) -> [String]? {
+        guard let pin = Files.text(of: certificate.certificate).flatMap(ServerAccess.pin) else { return nil }
+        let earlier: [String] = (state.value.current ?? lastGood)?.published.access.pins ?? []
+        return [pin] + earlier.filter { $0 != pin }.prefix(1)
     }
 
     /// An error in `pg_ident.conf` does not keep PostgreSQL from loading `pg_hba.conf`. The readiness check reports it.
@@ -157,11 +188,11 @@ final class AccessWatch: Sendable {
             .flatMap { OperatorSettings.entries(of: SettingsApplier.encryptionNames, in: $0) }
         func value(_ name: String) -> String? { entries.last { $0.name == name }?.value }
         func path(_ name: String) -> String { name.hasPrefix("/") ? name : input.dataDirectory + "/" + name }
-        guard isOn ?? ["on", "true", "yes", "1"].contains(value("ssl")?.lowercased() ?? "") else { return (.off, nil) }
+        guard isOn ?? OperatorSettings.isOn(value: value("ssl")) else { return (.off, nil) }
         let own: ServerCertificate = ServerCertificate(
             certificate: path(value("ssl_cert_file") ?? "server.crt"), key: path(value("ssl_key_file") ?? "server.key"))
         guard own.certificate != input.certificate?.certificate else { return (.clusterCertificate, nil) }
-        return (.customCertificate, own.certificate.hasSuffix("/ssl-cert-snakeoil.pem") ? nil : own)
+        return (.customCertificate, own)
     }
 }
 
@@ -171,7 +202,7 @@ enum AccessErrors {
     static let hbaQuery: String = "SELECT 'pg_hba.conf', error FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL"
 
     static func query(version: PostgresVersion) -> String {
-        hbaQuery + (version.major >= 15 ? "; SELECT 'pg_ident.conf', error FROM pg_ident_file_mappings WHERE error IS NOT NULL" : "")
+        hbaQuery + (version.hasIdentView ? "; SELECT 'pg_ident.conf', error FROM pg_ident_file_mappings WHERE error IS NOT NULL" : "")
     }
 
     /// Safety: a value from the file may be a password. It follows a colon, or is quoted in "could not parse".

@@ -15,11 +15,12 @@ struct AdoptedConfiguration: Codable, Sendable, Hashable {
     var namesOwnFiles: Bool?
 
     /// These are learnt only if no file sets them, since the files are read at every start.
-    static let sizes: Set<String> = Set(PostmasterCommand.ownedDefaults.keys).subtracting([PostgresParameterRules.walLevel])
+    static let sizes: Set<String> = Set(PostgresParameterRules.commandLine).subtracting([PostgresParameterRules.walLevel])
 
     /// Settings that are learnt; `stats_temp_directory` exists until version 14.
     static func names(major: Int) -> [String] {
-        PostmasterCommand.ownedDefaults.keys.sorted() + ["unix_socket_directories"] + (major < 15 ? ["stats_temp_directory"] : [])
+        PostgresParameterRules.commandLine.sorted() + ["unix_socket_directories"]
+            + (PostgresVersion(major: major).hasStatisticsDirectory ? ["stats_temp_directory"] : [])
     }
 
     static func read(_ path: String) throws(BastionError) -> AdoptedConfiguration? {

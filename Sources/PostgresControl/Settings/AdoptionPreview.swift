@@ -99,7 +99,7 @@ package struct AdoptionPreview: Sendable {
         for name in AdoptedConfiguration.names(major: version.major) { adopted[name] = present.value(of: name) }
         var input: PostgresSettingsInput = input
         input.commandLineSettings.merge(parameters.filter { PostgresParameterRules.commandLine.contains($0.key) }) { $1 }
-        let command = PostmasterCommand(input: input, layout: layout, control: nil, adopted: adopted)
+        let command = PostmasterCommand(input: input, version: version, layout: layout, control: nil, adopted: adopted)
         for name in PostmasterCommand.ownedNames { wanted[name] = command.value(of: name) }
         // A running server keeps the files that it has.
         for name in ["hba_file", "ident_file"] where commandLine[name] != nil { wanted[name] = present.value(of: name) }

@@ -26,8 +26,10 @@ enum CommandLineFile {
     /// What the next start gives the server, but for what a standby's WAL demands.
     ///
     /// - Parameter adopted: What the operator's own configuration said (`AdoptedConfiguration.settings`).
-    static func next(_ input: PostgresSettingsInput, adopted: [String: String]) throws(BastionError) -> [String: Int] {
-        var values = AdoptedConfiguration.raising(PostmasterCommand.ownedDefaults, by: adopted)
+    static func next(
+        _ input: PostgresSettingsInput, version: PostgresVersion, adopted: [String: String]
+    ) throws(BastionError) -> [String: Int] {
+        var values = AdoptedConfiguration.raising(version.commandLineDefaults, by: adopted)
         values.merge(input.commandLineSettings) { _, configured in configured }
         values.merge(try read(input)) { _, managed in managed }
         return Dictionary(

@@ -44,7 +44,7 @@ final class ConfiguredValues: Sendable {
         return value
     }
 
-    /// One of `PostmasterCommand.ownedDefaults` in its usual spelling. PostgreSQL also reads `0454`, `0x12C` and `3e2` as 300.
+    /// One of `PostgresParameterRules.commandLine` in its usual spelling. PostgreSQL also reads `0454`, `0x12C` and `3e2` as 300.
     func canonical(value: String, of name: String, input: PostgresSettingsInput) -> String {
         if PostgresParameterRules.number(value, of: name).map({ PostgresParameterRules.text($0, of: name) }) == value { return value }
         if let known = meanings.withLock({ $0[[name, value]] }) { return known }

@@ -12,13 +12,12 @@ struct LocalConfiguration: Sendable {
         var replicationUser: String
         var rewindUser: String
         var proxies: [String]
+        var trust: ProxyTrust
     }
 
     static let includeMark = "# pgbastion: keep this line last"
     private static let maximumAttempts: Int = 3
     static let identMap = "pgbastion"
-    /// For a copy that came without `pg_hba.conf`.
-    static let firstRules: String = "local all all peer\nhost all all all scram-sha-256\n"
 
     let input: PostgresSettingsInput
     let layout: ConfigurationLayout
@@ -27,8 +26,8 @@ struct LocalConfiguration: Sendable {
     var enforcesTLS: Bool?
     /// AG26: replicas ask the primary for its slots, as the role with which they stream.
     var syncsSlots = false
-    /// The cluster enforces its access rules, so the proxies need lines of their own; nil: as the block says that is there.
-    var admitsProxies: Bool?
+    /// `AccessOrder.hasOldProxy`; nil: as the block says that is there.
+    var hasOldProxy: Bool?
     /// Takes the place of the operator's rules.
     var replacement: AccessText?
     /// `AccessText.mark` of the cluster's rules that the operator's came from.
@@ -75,12 +74,17 @@ struct LocalConfiguration: Sendable {
         do { rules = try HBAParser.rules(text: hba, path: layout.hbaFile, context: files.context) } catch { rules = [] }
         // This node's own proxy connects from the node's address, or from any local one if that is a name.
         let own: String = IPHost(input.nodeAddress) == nil ? "samehost" : input.nodeAddress
-        let isEnforced: Bool = admitsProxies ?? presentBlock.contains(ManagedBlock.proxyHeading)
         let derivation = Derivation(
-            rules: rules, replicationUser: input.replicationUser, rewindUser: input.rewindUser, proxies: isEnforced ? members + [own] : [])
+            rules: rules, replicationUser: input.replicationUser, rewindUser: input.rewindUser, proxies: members + [own], trust: proxyTrust)
         return derivedLines.value(for: derivation) {
-            ManagedBlock.derivedLines(for: $0.rules, replicationUser: $0.replicationUser, rewindUser: $0.rewindUser, proxies: $0.proxies)
+            ManagedBlock.derivedLines(
+                for: $0.rules, replicationUser: $0.replicationUser, rewindUser: $0.rewindUser, proxies: $0.proxies, trust: $0.trust)
         }
+    }
+
+    var proxyTrust: ProxyTrust {
+        if hasOldProxy ?? ManagedBlock.trustsByAddress(in: presentBlock) { return .byAddress }
+        return ProxyAuthority(input: input, layout: layout).canVerify ? .certified : .unavailable
     }
 
     /// AG23: the superuser only over the local socket; the service users only from members.

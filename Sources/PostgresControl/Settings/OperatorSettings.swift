@@ -1,3 +1,4 @@
+import ClusterModel
 import Host
 
 /// Whether the operator's own configuration files say something about a setting. Files that they include count as well; our own one
@@ -13,9 +14,11 @@ enum OperatorSettings {
         [layout.configFile, input.dataDirectory + "/postgresql.auto.conf"].contains { mention(SettingsApplier.encryptionNames, in: $0) }
     }
 
+    static func isOn(value: String?) -> Bool { ["on", "true", "yes", "1"].contains(value?.lowercased() ?? "") }
+
     static func mention(_ names: Set<String>, in file: String) -> Bool { !entries(of: names, in: file).isEmpty }
 
-    /// The operator's values for `PostmasterCommand.ownedDefaults`, which count while the cluster has none.
+    /// The operator's values for `PostgresParameterRules.commandLine`, which count while the cluster has none.
     struct CommandLineValues: Sendable {
         /// From `postgresql.conf` and the files that it includes.
         let configured: [String: String]
@@ -25,7 +28,7 @@ enum OperatorSettings {
 
     static func commandLineValues(layout: ConfigurationLayout, input: PostgresSettingsInput) -> CommandLineValues {
         func values(in file: String) -> [String: String] {
-            let found: [Entry] = entries(of: Set(PostmasterCommand.ownedDefaults.keys), in: file)
+            let found: [Entry] = entries(of: Set(PostgresParameterRules.commandLine), in: file)
             return Dictionary(found.map { ($0.name, input.configured.canonical(value: $0.value, of: $0.name, input: input)) }) { $1 }
         }
         return CommandLineValues(

@@ -72,9 +72,10 @@ package struct PatroniFiles: Sendable {
     }
 
     /// The daemon then sets the password that the role already has, so its other users can still log in.
-    package func keep(replicationPassword: Secret) throws(BastionError) {
+    package func keep(replicationPassword: Secret?) throws(BastionError) {
         var secrets: PostgresSecrets = .generated()
-        secrets.replicationPassword = replicationPassword.revealed
+        // Without a password the secrets still show that the role is this cluster's.
+        if let replicationPassword { secrets.replicationPassword = replicationPassword.revealed }
         try DurableFiles.makeDirectory(input.ownDirectory)
         try SecretStore(input: input).save(secrets)
     }

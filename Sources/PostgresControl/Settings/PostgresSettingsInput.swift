@@ -52,6 +52,12 @@ package struct PostgresSettingsInput: Sendable {
     package var sslMode = PostgresSettingsInput.usualMode
     /// What the server shows of itself where its own configuration says nothing about TLS; nil: nothing.
     package var certificate: ServerCertificate?
+    /// The file of the cluster's CAs, by which the server recognizes the proxies.
+    package var clusterAuthorities: String?
+    /// `postgresql.upstream_sslmode`; nil: TLS and channel binding are required.
+    package var upstreamSSLMode: String?
+    /// What this node's configuration gives a new server.
+    package var firstParameters: [String: String] = [:]
     /// Locale of a new cluster.
     package var locale = "C.UTF-8"
     /// They follow pgbastion's own options, and override them.
@@ -87,6 +93,10 @@ package struct PostgresSettingsInput: Sendable {
     let configured: ConfiguredValues = ConfiguredValues()
     /// When the running server last read its configuration files.
     let filesReadAt: LiveValue<String?> = LiveValue(nil)
+    /// AG22: why the replica has not taken its new replication settings.
+    let keptStream: LiveValue<String?> = LiveValue(nil)
+    /// SE13: by output plugin of the primary's slots, why this replica could not use it.
+    let unusablePlugins: LiveValue<[String: String]> = LiveValue([:])
     let readBack: SettingsReadBack = SettingsReadBack()
 
     package init(
@@ -139,6 +149,7 @@ extension PostgresSettingsInput {
     var commandLineFile: String { ownDirectory + "/command-line.conf" }
     var markerFile: String { ownDirectory + "/job.json" }
     var dataIDFile: String { ownDirectory + "/data-id.json" }
+    var damageFile: String { ownDirectory + "/checksum-failures.json" }
     var recoveredPointFile: String { ownDirectory + "/recovered-point.json" }
     /// The cluster was made from a backup, and nobody has decided about its archive yet.
     var restoredMark: String { ownDirectory + "/restored" }

@@ -10,11 +10,6 @@ package struct PostmasterCommand: Sendable, Hashable {
 }
 
 extension PostmasterCommand {
-    /// Settings that are owned by the command line, with the values used when the configuration names none.
-    static let ownedDefaults: [String: String] = [
-        "wal_level": "replica", "max_connections": "100", "max_worker_processes": "8", "max_wal_senders": "10",
-        "max_prepared_transactions": "0", "max_locks_per_transaction": "64", "max_replication_slots": "20",
-    ]
     static let fixed: [String: String] = ["hot_standby": "on", "wal_log_hints": "on", "restart_after_crash": "off"]
     /// `pg_controldata` abbreviates two names.
     static let controlNames = [
@@ -25,16 +20,18 @@ extension PostmasterCommand {
     ///   - control: For a standby: it starts with no smaller value than the one its WAL was written under (D58), since
     ///     PostgreSQL refuses or pauses recovery otherwise.
     ///   - adopted: What the operator's own configuration said (AG17); a larger value than our default stays.
-    ///   - hasLogicalSlots: PostgreSQL does not start with one of them and less than `wal_level = logical`.
+    ///   - hasLogicalSlots: Most versions do not start with one of them and less than `wal_level = logical`.
     init(
-        input: PostgresSettingsInput, layout: ConfigurationLayout, control: ControlData?, adopted: [String: String] = [:],
-        hasLogicalSlots: Bool = false
+        input: PostgresSettingsInput, version: PostgresVersion, layout: ConfigurationLayout, control: ControlData?,
+        adopted: [String: String] = [:], hasLogicalSlots: Bool = false
     ) {
-        var settings = AdoptedConfiguration.raising(PostmasterCommand.ownedDefaults, by: adopted)
+        var settings = AdoptedConfiguration.raising(version.commandLineDefaults, by: adopted)
         for (name, value) in input.commandLineSettings { settings[name] = value }
-        for name in PostmasterCommand.ownedDefaults.keys {
+        for name in PostgresParameterRules.commandLine {
             var least = control?.minimumSettings[PostmasterCommand.controlNames[name] ?? name]
-            if name == PostgresParameterRules.walLevel, hasLogicalSlots { least = PostgresParameterRules.number("logical", of: name) }
+            if name == PostgresParameterRules.walLevel, hasLogicalSlots, version.slotsNeedLogicalLevel {
+                least = PostgresParameterRules.number("logical", of: name)
+            }
             if let least, let value = settings[name].flatMap({ PostgresParameterRules.number($0, of: name) }), value < least {
                 settings[name] = PostgresParameterRules.text(least, of: name)
             }
@@ -73,11 +70,12 @@ extension PostmasterCommand {
     }
 
     /// Settings that are compared when somebody else started the server.
-    static let comparedNames = Set(ownedDefaults.keys).union(fixed.keys).union(["listen_addresses", "cluster_name", "port"]).sorted()
+    static let comparedNames: [String] = Set(PostgresParameterRules.commandLine).union(fixed.keys)
+        .union(["listen_addresses", "cluster_name", "port"]).sorted()
 
     /// Names of settings that the next start changes, of a server that runs with `running` (AG17).
-    static func differences(of running: [String: String], input: PostgresSettingsInput) -> [String] {
-        var next = AdoptedConfiguration.raising(ownedDefaults, by: running)
+    static func differences(of running: [String: String], input: PostgresSettingsInput, version: PostgresVersion) -> [String] {
+        var next = AdoptedConfiguration.raising(version.commandLineDefaults, by: running)
         for (name, value) in input.commandLineSettings { next[name] = value }
         for (name, value) in fixed { next[name] = value }
         next["listen_addresses"] = input.listenAddresses.joined(separator: ",")
@@ -87,7 +85,7 @@ extension PostmasterCommand {
     }
 
     /// Every setting the command line owns: the settings file never carries one.
-    static let ownedNames: Set<String> = Set(ownedDefaults.keys).union(fixed.keys).union([
+    static let ownedNames: Set<String> = Set(PostgresParameterRules.commandLine).union(fixed.keys).union([
         "config_file", "hba_file", "ident_file", "listen_addresses", "port", "unix_socket_directories", "cluster_name",
         "data_directory",
     ])

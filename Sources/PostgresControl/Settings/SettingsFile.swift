@@ -89,11 +89,22 @@ enum ConnectionText {
     /// AG24: with channel binding a server proves that it knows the password and that nobody stands in between, whatever certificate
     /// it has. Files in the home directory of the user would have a say otherwise, or fail the connection.
     static func security(_ endpoint: PostgresEndpoint, _ input: PostgresSettingsInput) -> [(String, String)] {
-        guard endpoint.demandsTLS == true, input.sslMode == PostgresSettingsInput.usualMode else { return [("sslmode", input.sslMode)] }
+        if endpoint.isOutside, let chosen = input.upstreamSSLMode { return [("sslmode", chosen)] }
+        guard endpoint.demandsTLS == true || endpoint.isOutside, input.sslMode == PostgresSettingsInput.usualMode else {
+            return [("sslmode", input.sslMode)]
+        }
         return [
             ("sslmode", "require"), ("channel_binding", "require"), ("sslrootcert", "/nonexistent/root.crt"),
             ("sslcert", "/nonexistent/client.crt"),
         ]
+    }
+
+    /// libpq's reason for a failed connection, with the remedy if an upstream cannot meet `security`. Not a hint, which `status` omits.
+    static func explained(_ reason: String, of endpoint: PostgresEndpoint) -> String {
+        guard endpoint.isOutside else { return reason }
+        let remedy: String = "or set postgresql.upstream_sslmode to"
+        if reason.contains("does not support SSL") { return "\(reason); enable TLS on the upstream, \(remedy) disable" }
+        return reason.contains("channel binding") ? "\(reason); give the role a SCRAM password and rule, \(remedy) require" : reason
     }
 
     private static func quoted(_ value: String) -> String {

@@ -66,7 +66,8 @@ struct StandaloneSettings: Sendable {
         } else {
             words = (try Files.read(input.dataDirectory + "/postmaster.opts") ?? "").split(separator: "\"").map(String.init)
         }
-        var sizes: [String: Int] = try CommandLineFile.next(input, adopted: own)
+        var sizes: [String: Int] = try CommandLineFile.next(
+            input, version: DataDirectory.version(input.dataDirectory) ?? .oldest, adopted: own)
         for (name, next) in sizes {
             let given: String? = words.last { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
             sizes[name] = max(next, (given ?? own[name]).flatMap { PostgresParameterRules.number($0, of: name) } ?? 0)

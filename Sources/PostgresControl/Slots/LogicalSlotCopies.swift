@@ -25,33 +25,50 @@ actor LogicalSlotCopies {
 
     /// Advances and drops copies. If a server cannot be read, this fails and no readiness changes.
     ///
-    /// - Parameter feedbackSlot: The primary's physical slot through which this replica's feedback arrives.
+    /// - Parameters:
+    ///   - feedbackSlot: The primary's physical slot through which this replica's feedback arrives.
+    ///   - upstream: Of a cascading replica.
     func synchronize(
-        with primary: NodeName, through remote: SQLSession, feedbackSlot: String, version: PostgresVersion
+        with primary: PostgresEndpoint, feedbackSlot: String, upstream: PostgresEndpoint?, version: PostgresVersion
     ) async throws(BastionError) -> [SlotCopy] {
-        let tables: [SQLTable]
-        do {
-            tables = try await remote.run(
-                "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8); " + SlotRow.question(version), within: .seconds(5))
-            await remote.close()
-        } catch {
-            throw error.error("could not ask \"\(primary)\" for its replication slots")
-        }
+        let tables: [SQLTable] = try await ask(
+            server: primary, batch: "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8); " + SlotRow.question(version))
         let originals: [SlotRow] = (tables.last?.rows ?? []).map { SlotRow($0) }
         let own: [SlotRow] = try await ownSlots(version)
         var state: LogicalSlotPlan.Input = LogicalSlotPlan.Input(
             primary: originals, replica: own, replayed: try await replayedPosition(),
             heldCatalogXmin: originals.first { $0.name == feedbackSlot }?.catalogXmin, decodesOnReplicas: version.decodesOnReplicas)
+        if let upstream, !version.decodesOnReplicas {
+            let name: String? = try await session.query("SHOW primary_slot_name", purpose: "ask for this replica's slot").value
+            let rows: [[String?]] = try await ask(server: upstream, batch: SlotRow.question(version)).last?.rows ?? []
+            let slot: SlotRow? = rows.map { SlotRow($0) }.first { $0.name == name }
+            state.heldCatalogXmin = SlotCoverage.held(onPrimary: state.heldCatalogXmin, onUpstream: slot?.catalogXmin)
+        }
         // What the agent decided, since it also selects the slots to copy. The server's own value may be overridden.
         state.synchronizesFailoverSlots = !SlotSettings.isSynchronizationOff(in: try Files.read(input.settingsFile) ?? "")
         for slot in state.uncopied {
             if let restart = slot.restart, try await hasWAL(from: restart) { state.slotsWithWAL.insert(slot.name) }
         }
         state.primaryTimeline = tables.first?.value.flatMap { UInt32($0, radix: 16) }
-        coverage.look(at: "\(primary) \(tables.first?.value ?? "")")
+        coverage.look(at: "\(primary.node) \(tables.first?.value ?? "")")
         let plan: LogicalSlotPlan = LogicalSlotPlan(state, ledger: try loadLedger(), coverage: &coverage)
         try updateLedger { $0 = plan.ledger }
-        return await execute(plan)
+        // The ledger is left alone: the copy is sound, and is ready again as soon as its plugin can be used.
+        return await execute(plan).map { (copy: SlotCopy) -> SlotCopy in
+            guard let plugin = originals.first(where: { $0.name == copy.name })?.plugin else { return copy }
+            return input.unusablePlugins.value[plugin].map { SlotCopy(copy.name, .impossible, reason: $0) } ?? copy
+        }
+    }
+
+    private func ask(server: PostgresEndpoint, batch: String) async throws(BastionError) -> [SQLTable] {
+        let remote: SQLSession = SourceServer(endpoint: server, input: input).session(user: input.rewindUser)
+        do {
+            let tables: [SQLTable] = try await remote.run(batch, within: .seconds(5))
+            await remote.close()
+            return tables
+        } catch {
+            throw error.error("could not ask \"\(server.node)\" for its replication slots")
+        }
     }
 
     private func execute(_ plan: LogicalSlotPlan) async -> [SlotCopy] {
@@ -74,7 +91,8 @@ actor LogicalSlotCopies {
                 reason = [error.message, error.detail].compactMap { $0 }.joined(separator: ": ")
             }
             guard let reason, let index = copies.firstIndex(where: { $0.name == name }) else { continue }
-            copies[index] = SlotCopy(name, isGone ? .settling : copies[index].state, reason: reason)
+            if isGone { copies[index] = SlotCopy(name, .settling) }
+            copies[index].reason = reason
         }
         return copies
     }

@@ -3,7 +3,7 @@ import Host
 
 /// The file `pg_replslot/NAME/state`, and the snapshot that its consumer's next start reads.
 ///
-/// - Source: PostgreSQL's `slot.c` (`ReplicationSlotOnDisk`), the same in 13 to 18: 16 bytes of head; name of 64 bytes, database,
+/// - Source: PostgreSQL's `slot.c` (`ReplicationSlotOnDisk`), the same in 13 to 19: 16 bytes of head; name of 64 bytes, database,
 ///   persistency, `xmin`, `catalog_xmin`, `restart_lsn`, 8 bytes on its invalidation, `confirmed_flush`.
 struct SlotFile: Sendable, Hashable {
     private static let head = 16

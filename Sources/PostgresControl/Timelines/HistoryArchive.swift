@@ -5,11 +5,13 @@ import Host
 /// Reads the history files of the WAL archive for a running server. A failed lookup is an error, never a missing file.
 struct HistoryArchive: Sendable {
     private let shell: ArchiveShell
+    private let redactor: Redactor
     private let directory: String
     private let segmentBytes: UInt64
 
     /// - Parameter name: Of a directory for temporary files. Lookups that run at the same time need different ones.
     init(shell: ArchiveShell, restoreCommand: String, segmentBytes: UInt64, name: String) throws(BastionError) {
+        redactor = try Redactor(command: restoreCommand, input: shell.input)
         self.shell = shell
         self.segmentBytes = segmentBytes
         directory = shell.input.ownDirectory + "/" + name
@@ -75,7 +77,7 @@ struct HistoryArchive: Sendable {
         for path in reports { reason = try Files.read(path) ?? reason }
         throw BastionError(
             .io, "could not read \(name) from the WAL archive",
-            detail: Redactor().redact(text: reason).split(whereSeparator: \.isWhitespace).joined(separator: " "),
+            detail: redactor.redact(text: reason).split(whereSeparator: \.isWhitespace).joined(separator: " "),
             hint: "repair the archive or the access to it; a custom restore_command must exit with status 1 for a missing file")
     }
 }

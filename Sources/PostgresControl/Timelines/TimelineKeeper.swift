@@ -212,7 +212,7 @@ actor TimelineKeeper: ServerComponent {
         guard result.succeeded else {
             throw BastionError(
                 .io, "could not archive \(name): archive_command failed with \(result.status)",
-                detail: Redactor().redact(text: result.lines.suffix(2).joined(separator: "; ")),
+                detail: try Redactor(command: command, input: input).redact(text: result.lines.suffix(2).joined(separator: "; ")),
                 hint: "repair the archive or the access to it, and run `pgbastion archive repair`")
         }
     }

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// A release of PostgreSQL, such as 15.20. It can write catalog entries that the earlier releases of a higher major version reject.
 struct MinorRelease: Sendable, CustomStringConvertible {
     let version: PostgresVersion

@@ -7,7 +7,6 @@ actor UpgradeChecker: ServerComponent {
     private struct Inventory {
         var libraries: Set<String> = []
         var extensions: Set<String> = []
-        var unloggedTables: [String] = []
         var catalogBytes: UInt64 = 0
         /// Changes with the schema, the roles, the settings, the slots and the subscriptions.
         var fingerprint: [String] = []
@@ -25,7 +24,7 @@ actor UpgradeChecker: ServerComponent {
     private static let queueTimeout: Duration = .seconds(120)
     private static let fingerprintedCatalogs: [String] = [
         "pg_class", "pg_attribute", "pg_depend", "pg_proc", "pg_type", "pg_rewrite", "pg_subscription_rel", "pg_subscription", "pg_authid",
-        "pg_database", "pg_db_role_setting", "pg_shdepend", "pg_tablespace",
+        "pg_database", "pg_db_role_setting", "pg_shdepend", "pg_tablespace", "pg_extension",
     ]
 
     let server: LocalServer
@@ -40,8 +39,11 @@ actor UpgradeChecker: ServerComponent {
         self.parameters = parameters
     }
 
-    /// - Returns: The problems by check.
+    /// - Returns: The problems by check. If the data has version `to` already, only notes: what its upgrade has left to repair.
     func problems(to: Int, mode: PostgresUpgrade.Mode) async throws(BastionError) -> [String: String] {
+        guard DataDirectory.version(input.dataDirectory)?.major != to else {
+            return [PostgresUpgradeRequest.notesKey: try await UpgradeWarnings.advice(input: input).joined(separator: "\n")]
+        }
         let deadline: ContinuousClock.Instant = .now + Self.queueTimeout
         while isChecking {
             guard .now < deadline, !Task.isCancelled else {
@@ -64,13 +66,15 @@ actor UpgradeChecker: ServerComponent {
         problems["upgrade.configuration"] = try await configurationProblem(programs: programs)
         problems["upgrade.extensions"] = await extensionProblem(inventory: inventory, programs: programs)
         problems["upgrade.disk"] = diskProblem(catalogBytes: inventory.catalogBytes)
+        let mayTry: Bool = ["upgrade.files", "upgrade.disk", "upgrade.configuration"].allSatisfy { problems[$0] == nil }
+        if mayTry { problems["upgrade.archiving"] = try await archivingProblem(to: to, programs: programs) }
         guard isPrimary else { return problems }
-        if ["upgrade.files", "upgrade.disk", "upgrade.configuration"].allSatisfy({ problems[$0] == nil }) {
-            problems.merge(try await rehearse(to: to, mode: mode, programs: programs, fingerprint: inventory.fingerprint)) { $1 }
+        if mayTry {
+            let found: [String: String] = try await rehearse(to: to, mode: mode, programs: programs, fingerprint: inventory.fingerprint)
+            problems.merge(found) { $0 + "; " + $1 }
         }
         // A rehearsal may take minutes, in which a table can be filled.
-        let unlogged: [String] = try await self.inventory().unloggedTables
-        if !unlogged.isEmpty {
+        if let unlogged: [String] = await reader.unlogged.reader.filledRelations() {
             let names: String = UnloggedData.list(names: unlogged)
             problems["upgrade.unlogged_tables"] = "unlogged relations would be emptied, as by a switchover: \(names)"
         }
@@ -89,6 +93,7 @@ actor UpgradeChecker: ServerComponent {
             return "the migration from Patroni is not finished; finish it first"
         }
         let place: DataPlace = DataPlace(input.dataDirectory)
+        if let problem: String = try layoutProblem(place: place) { return problem }
         var taken: [String] = [input.upgradeJournalFile, place.aside(OwnedPath.UpgradeName.old.rawValue)]
         for outside in try OutsidePlace.all(of: place.path) {
             taken.append(outside.aside(OwnedPath.UpgradeName.old.rawValue))
@@ -104,13 +109,45 @@ actor UpgradeChecker: ServerComponent {
         return taken.first(where: Files.exists).map { "\"\($0)\" already exists; move it elsewhere" }
     }
 
+    /// What would fail only after the stop, because the rehearsal's copy has a layout of its own.
+    private static func layoutProblem(place: DataPlace) throws(BastionError) -> String? {
+        do { try place.requireRights() } catch { return error.description }
+        if let inner = try OutsidePlace.all(of: place.path).first(where: { !$0.isMounted && $0.path.hasPrefix(place.path + "/") }) {
+            return "\(inner.name) leads to \"\(inner.path)\", inside the data directory, which the upgrade moves; "
+                + "stop the node, move that directory elsewhere, and correct the link"
+        }
+        let base: String = place.path + "/base"
+        let databases: [String] = [base] + (try Files.list(base) ?? []).filter { UInt32($0) != nil }.map { base + "/" + $0 }
+        let device: UInt64? = FileStatus(of: place.path)?.device
+        return databases.first { FileStatus(of: $0).map { $0.device != device } ?? false }.map {
+            "\"\($0)\" is on another file system, from which files cannot be linked; stop the node, and move it into the data directory"
+        }
+    }
+
+    /// On every node, because each may become the primary.
+    private func archivingProblem(to: Int, programs: String) async throws(BastionError) -> String? {
+        guard let pgBackRest: PgBackRestUpgrade = try await pgBackRestUpgrade() else { return nil }
+        return try await inScratchDirectory { () async throws(BastionError) -> String? in
+            try await pgBackRest.problem(newPrograms: programs, to: to, directory: UpgradeRehearsal.directory(input: input))
+        }.get()
+    }
+
+    /// Deletes the rehearsal's copies before and after `body`, and throws only if that fails.
+    private func inScratchDirectory<Value: Sendable>(
+        _ body: () async throws(BastionError) -> Value
+    ) async throws(BastionError) -> Result<Value, BastionError> {
+        try UpgradeRehearsal.deleteCopies(input: input)
+        let result: Result<Value, BastionError>
+        do throws(BastionError) { result = .success(try await body()) } catch { result = .failure(error) }
+        try UpgradeRehearsal.deleteCopies(input: input)
+        return result
+    }
+
     private func inventory() async throws(BastionError) -> Inventory {
         let fingerprints: [String] = Self.fingerprintedCatalogs.map { "SELECT count(*) || ' ' || sum(xmin::text::bigint) FROM \($0)" }
         let batch: String = """
             SELECT DISTINCT probin FROM pg_proc WHERE probin IS NOT NULL AND oid >= 16384;
             SELECT extname FROM pg_extension;
-            SELECT current_database() || '.' || oid::regclass FROM pg_class
-              WHERE relpersistence = 'u' AND relkind IN ('r', 'S') AND pg_relation_size(oid) > 0 ORDER BY 1 LIMIT 5;
             SELECT sum(pg_total_relation_size(oid)) FROM pg_class WHERE relkind = 'r' AND oid < 16384 AND relname <> 'pg_largeobject';
             \(fingerprints.joined(separator: " UNION ALL "))
             """
@@ -130,9 +167,8 @@ actor UpgradeChecker: ServerComponent {
                 \.column)
             inventory.libraries.formUnion(columns[0])
             inventory.extensions.formUnion(columns[1])
-            inventory.unloggedTables += columns[2]
-            inventory.catalogBytes += columns[3].first.flatMap { UInt64($0) } ?? 0
-            inventory.fingerprint += columns[4]
+            inventory.catalogBytes += columns[2].first.flatMap { UInt64($0) } ?? 0
+            inventory.fingerprint += columns[3]
         }
         return inventory
     }
@@ -175,20 +211,28 @@ actor UpgradeChecker: ServerComponent {
         let subject: [String] = fingerprint + [programs, mode.rawValue]
         if rehearsed.map({ $0.subject != subject || ContinuousClock.now - $0.at > Self.rehearsalLifetime }) ?? true {
             rehearsed = nil
-            try UpgradeRehearsal.deleteCopies(input: input)
-            var failure: BastionError?
-            do throws(BastionError) {
+            let result: Result<Void, BastionError> = try await inScratchDirectory { () async throws(BastionError) in
                 let tools = try await UpgradePrograms(newPrograms: programs, to: to, parameters: parameters, isRehearsal: true)
                 let findings = try await UpgradeRehearsal(input: input, layout: try layout(), tools: tools, mode: mode).run()
                 rehearsed = (.now, subject, findings)
-            } catch {
-                failure = error
             }
-            try UpgradeRehearsal.deleteCopies(input: input)
-            if let failure { return ["upgrade.pg_upgrade": failure.description] }
+            if case .failure(let failure) = result { return ["upgrade.pg_upgrade": failure.description] }
         }
         var problems: [String: String] = [PostgresUpgradeRequest.notesKey: rehearsed?.findings.notes.joined(separator: "\n") ?? ""]
         problems["upgrade.lost_objects"] = UpgradeRehearsal.note("pg_upgrade does not keep", names: rehearsed?.findings.lost ?? [])
+        problems["upgrade.warnings"] = rehearsed?.findings.warnings.summary.map {
+            "\($0); with the override, the upgrade ends by listing the REINDEX and other repairs that you must run at once"
+        }
+        if let failures = rehearsed?.findings.failedUpdates, !failures.isEmpty {
+            let remedy: String = """
+                install a release of the extension for PostgreSQL \(to) that can update the installed version, remove the cause that the \
+                error names, or drop the extension; with the override, an extension whose update fails keeps its version
+                """
+            problems["upgrade.extensions"] = UpgradeRehearsal.note("in the rehearsal", names: failures.map(\.error.description))
+                .map { "\($0); \(remedy)" }
+            // The fingerprint would not show that a script was replaced.
+            rehearsed = nil
+        }
         return problems
     }
 }

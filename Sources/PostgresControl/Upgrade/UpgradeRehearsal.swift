@@ -10,6 +10,8 @@ struct UpgradeRehearsal: Sendable {
         var lost: [String] = []
         /// What every such upgrade resets or changes.
         var notes: [String] = []
+        var warnings: UpgradeWarnings
+        var failedUpdates: [ExtensionUpdates.Failure] = []
     }
 
     /// Limit: names in one note.
@@ -55,12 +57,15 @@ struct UpgradeRehearsal: Sendable {
             return try await CatalogInventory(reading: sessions, isUsersOnly: true)
         }
         try await tools.initialize(directory: new, walDirectory: nil, isDurable: false, sessions: live)
-        try await tools.upgrade(old: old, new: new, mode: mode, expendableSlots: [])
+        let warnings: UpgradeWarnings = try await tools.upgrade(old: old, new: new, mode: mode, expendableSlots: [])
         let altered: [UInt8] = try Files.readBytes(old + "/postgresql.auto.conf") ?? []
         try DurableFiles.write(altered, to: new + "/postgresql.auto.conf", lasting: false)
         return try await tools.newServer(in: new, layout: layout).run { sessions throws(BastionError) in
             let after = try await CatalogInventory(reading: sessions, isUsersOnly: false)
-            return Findings(lost: before.missing(in: after), notes: try await notes(old: live, new: sessions))
+            var findings = Findings(lost: before.missing(in: after), notes: try await notes(old: live, new: sessions), warnings: warnings)
+            // Last, because an update may drop objects, and the notes name the versions before it.
+            findings.failedUpdates = try await ExtensionUpdates(sessions: sessions).rehearse()
+            return findings
         }
     }
 
@@ -103,11 +108,27 @@ struct UpgradeRehearsal: Sendable {
             extensions.formUnion(tables[0].column)
             foreignTables.formUnion(tables[1].column)
         }
+        let reparsed: String? = try await textIndexNote(sessions: new)
         return [
             "the cumulative statistics (pg_stat_*) start from zero", before[1].value == "on" ? "commit timestamps are not kept" : nil,
-            Self.note("these defaults change", names: changed), Self.note("these extensions have an update", names: extensions.sorted()),
-            Self.note("these foreign tables are not analyzed", names: foreignTables.sorted()),
+            Self.note("these defaults change", names: changed), Self.note("these extensions are updated", names: extensions.sorted()),
+            Self.note("these foreign tables are not analyzed", names: foreignTables.sorted()), tools.locksNote, reparsed,
         ].compactMap(\.self)
+    }
+
+    /// Source: the release notes of PostgreSQL 19, "Migration". `pg_upgrade` does not report these indexes.
+    private func textIndexNote(sessions: DatabaseSessions) async throws(BastionError) -> String? {
+        guard tools.to.parsesTextByLocaleProvider, !tools.from.parsesTextByLocaleProvider else { return nil }
+        let question: String = """
+            SELECT datname FROM pg_database WHERE datname = current_database()
+              AND (datlocprovider <> 'c' OR EXISTS (SELECT FROM pg_extension WHERE extname = 'fuzzystrmatch'))
+            """
+        var databases: [String] = []
+        for database in try await sessions.names() {
+            databases += try await sessions.withoutConversion.run(question, in: database, purpose: "read the locale provider")[0].column
+        }
+        let advice: String = "rebuild the indexes that use full text search, pg_trgm or fuzzystrmatch, and recompute stored tsvector values"
+        return Self.note("after the upgrade, \(advice), in these databases", names: databases)
     }
 
     static func note(_ text: String, names: [String]) -> String? {

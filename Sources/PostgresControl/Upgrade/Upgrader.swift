@@ -103,7 +103,8 @@ actor Upgrader: ServerComponent {
 
     private func convert(upgrade: PostgresUpgrade, swap: VersionSwap, tools: UpgradePrograms) async throws(BastionError) {
         let (old, new): (String, String) = (swap.directory(.old), swap.directory(.new))
-        try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link, expendableSlots: upgrade.expendableSlots ?? [])
+        try await tools.upgrade(old: old, new: new, mode: upgrade.mode ?? .link, expendableSlots: upgrade.expendableSlotNames)
+            .write(dataDirectory: new)
         try swap.flushNew()
         try ManifestWriter(upgrade: upgrade, oldVersion: swap.journal.from, old: old, new: new).write()
         try copyConfiguration(into: new)
@@ -143,27 +144,37 @@ actor Upgrader: ServerComponent {
     }
 
     /// Beside the clients' work. Archiving is resumed first, and one failure does not prevent the rest.
+    ///
+    /// - Throws: What the operator must know, which the cluster records. `PostgresUpgradeOutput` shows each line as a warning, or as a
+    ///   step if it begins with `next: `.
     private func finish() async throws(BastionError) {
-        var failures: [String] = []
+        var lines: [String] = []
         var pgBackRest: PgBackRestUpgrade?
         do throws(BastionError) {
-            let found: PgBackRestUpgrade? = try await self.pgBackRest()
+            let found: PgBackRestUpgrade? = try await pgBackRestUpgrade()
             try await found?.upgradeStanza()
             pgBackRest = found
         } catch {
-            failures.append(error.description)
+            lines.append(error.description)
         }
-        do throws(BastionError) { try await analyze() } catch { failures.append("ANALYZE failed: \(error.description)") }
-        do throws(BastionError) { try await pgBackRest?.takeFullBackup() } catch { failures.append(error.description) }
-        guard failures.isEmpty else { throw BastionError(.failed, failures.joined(separator: "; ")) }
+        do throws(BastionError) { lines += try await UpgradeWarnings.advice(input: input) } catch { lines.append(error.description) }
+        do throws(BastionError) { lines += try await updateExtensions() } catch { lines.append(error.description) }
+        do throws(BastionError) { try await analyze() } catch { lines.append("ANALYZE failed: \(error.description)") }
+        do throws(BastionError) { try await pgBackRest?.takeFullBackups() } catch {
+            lines += ["a repository has no backup of the new version: \(error.description)", "next: run `pgbastion backup --data`"]
+        }
+        guard lines.isEmpty else { throw BastionError(.failed, lines.map { $0.replacing("\n", with: " ") }.joined(separator: "\n")) }
     }
 
-    /// nil unless the server archives with pgBackRest.
-    private func pgBackRest() async throws(BastionError) -> PgBackRestUpgrade? {
-        guard try await configured("archive_mode", try layout()) != "off",
-            let archive = PgBackRestArchive(archiveCommand: try await configured("archive_command", try layout()))
-        else { return nil }
-        return PgBackRestUpgrade(archive: archive, input: input, major: try version().major)
+    /// - Returns: The lines for `finish`.
+    private func updateExtensions() async throws(BastionError) -> [String] {
+        var connection: [String: String] = LocalConnection.parameters(input)
+        // Clients wait behind a statement that waits for a lock.
+        let own: [String: String] = ["synchronous_commit": "local", "lock_timeout": "5000"]
+        connection["options"] = SessionOptions.text(try version().sessionOptions.merging(own) { $1 })
+        return try await ExtensionUpdates(sessions: DatabaseSessions(parameters: connection)).run().flatMap {
+            [$0.error.description, "next: in database \"\($0.database)\", run: \($0.statement);"]
+        }
     }
 
     private func analyze() async throws(BastionError) {
@@ -204,7 +215,7 @@ actor Upgrader: ServerComponent {
 
     /// A rollback does not depend on the repository. If this fails, `status` shows that archiving fails.
     private func restoreStanza() async {
-        do throws(BastionError) { try await pgBackRest()?.upgradeStanza() } catch { return }
+        do throws(BastionError) { try await pgBackRestUpgrade()?.upgradeStanza() } catch { return }
     }
 
     private func restore(upgrade: PostgresUpgrade) throws(BastionError) {
@@ -227,7 +238,9 @@ actor Upgrader: ServerComponent {
         case .installed: try swap.deleteOld()
         case .retiring, .installing: throw BastionError(.preconditionFailed, "cannot delete anything: no data directory is in place")
         }
-        for name in [ManifestWriter.manifestName, ManifestWriter.controlName] { try DurableFiles.remove(input.dataDirectory + "/" + name) }
+        for name in [ManifestWriter.manifestName, ManifestWriter.controlName] {
+            try DurableFiles.remove(input.dataDirectory + "/" + name)
+        }
         if let target: Int = upgrade.targetVersion { try input.programs.select(current: target) }
         try DurableFiles.remove(input.upgradeJournalFile)
     }

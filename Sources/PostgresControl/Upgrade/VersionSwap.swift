@@ -77,6 +77,7 @@ struct VersionSwap: Sendable {
             let link: String = directory(name) + "/pg_wal"
             if wal.isMounted { try DurableFiles.remove(link) } else { try DurableFiles.link(link, to: wal.path) }
         }
+        try DamageRecord.extend(to: identity.id, input: input)
         try identity.write(input.dataIDFile)
         try place.settle(directory(name))
     }
