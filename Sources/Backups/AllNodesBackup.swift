@@ -14,7 +14,7 @@ package struct AllNodesBackup: Sendable {
             let name = field.name.replacing("_", with: "-")
             let values = field.value.elements ?? [field.value]
             // These decide whether and when the command runs, here.
-            guard !["all-nodes", "if-leader", "once-per", "splay"].contains(name), !values.isEmpty else { continue }
+            guard !["all-nodes", "if-leader", "once-per", "splay", "no-data"].contains(name), !values.isEmpty else { continue }
             guard BackupOnNodeOperation.forwardedOptions.contains(name) else {
                 throw BastionError(
                     .usage, "--\(name) cannot be combined with --all-nodes",
@@ -68,12 +68,18 @@ package struct AllNodesBackup: Sendable {
         guard options.allSatisfy({ BackupOnNodeOperation.forwardedOptions.contains(String($0.prefix { $0 != "=" })) }) else {
             throw BastionError(.invalidRequest, "allowed options are \(BackupOnNodeOperation.forwardedOptions.joined(separator: ", "))")
         }
-        let tool = ExternalTool(
-            program: HostProcess.ownProgram, environment: ["PGBASTION_CONFIG": configurationPath], timeout: BackupOnNodeOperation.timeout)
-        let outcome = try await tool.run(["backup", "create", "--output=json", "--no-input", "--splay=0s"] + options.map { "--" + $0 })
+        let words: [String] = ["backup", "create", "--splay=0s", "--no-data"] + options.map { "--" + $0 }
+        return try await runOwnProgram(words, configurationPath: configurationPath, timeout: BackupOnNodeOperation.timeout).description
+    }
+
+    /// - Returns: The `data` of the command that `words` begins with.
+    static func runOwnProgram(_ words: [String], configurationPath: String, timeout: Duration) async throws(BastionError) -> JSONValue {
+        let tool = ExternalTool(program: HostProcess.ownProgram, environment: ["PGBASTION_CONFIG": configurationPath], timeout: timeout)
+        let outcome = try await tool.run(words + ["--output=json", "--no-input"])
         guard !outcome.output.isEmpty else {
-            throw BastionError(.failed, "backup create failed", detail: outcome.errorLines.joined(separator: " "))
+            throw BastionError(
+                .failed, "\(words.prefix(2).joined(separator: " ")) failed", detail: outcome.errorLines.joined(separator: " "))
         }
-        return try OperationEnvelope(parsing: outcome.output).get().description
+        return try OperationEnvelope(parsing: outcome.output).get()
     }
 }

@@ -3,6 +3,7 @@ import ClusterModel
 import ConfigFiles
 import Glibc
 import Host
+import LocalNode
 import Operations
 
 /// An archive that was fetched, decrypted and fully verified.
@@ -33,19 +34,33 @@ package struct ArchiveLookup: Sendable {
         package var skipped: [ArchiveCopy] = []
     }
 
+    /// The check that `--override` names to accept a backup that is not encrypted to the backup key.
+    package static let keyCheck: String = "unauthenticated"
+
     let stores: [any ArchiveStore]
-    let identityFile: String?
+    private(set) var identityFile: String?
+    private var requiresKey: Bool = false
+    /// Locations that should have backups. A volume that is not mounted looks like one that has none.
+    var expectedLocations: [String] = []
     /// nil without a configuration: any cluster.
     let clusterName: String?
     private let opener: ArchiveStores
 
     /// - Parameter location: `--dir`.
     package init(location: String?, identity: String?, configuration: NodeConfiguration?) throws(BastionError) {
-        opener = ArchiveStores(configuration: configuration)
-        stores = try opener.searched(for: location)
-        identityFile = identity ?? configuration?.backup.identityFile
-        clusterName = configuration?.cluster.name
+        let opener: ArchiveStores = ArchiveStores(configuration: configuration)
+        self.init(
+            opener: opener, stores: try opener.searched(for: location), identityFile: identity ?? configuration?.backup.identityFile,
+            clusterName: configuration?.cluster.name)
+        expectedLocations = stores.dropFirst().filter { $0 is DirectoryStore }.map(\.location)
     }
+
+    init(opener: ArchiveStores, stores: [any ArchiveStore], identityFile: String?, clusterName: String?) {
+        (self.opener, self.stores, self.identityFile, self.clusterName) = (opener, stores, identityFile, clusterName)
+    }
+
+    /// Only a backup that is encrypted to this key is opened: anyone who can write to a location could have made another.
+    package mutating func requireKey(_ file: String) { (identityFile, requiresKey) = (file, true) }
 
     /// Whether the word says by itself where the archive is.
     static func isAddress(_ word: String) -> Bool {
@@ -60,8 +75,11 @@ package struct ArchiveLookup: Sendable {
         var firstFailure: BastionError?
         for copy in found.copies {
             do throws(BastionError) {
-                let checked = try await copy.verify(level: .full, identityFile: identityFile)
+                let stored: StoredArchive = try await copy.fetch()
+                let isEncrypted: Bool = try AgeEncryption.isEncrypted(stored.file)
+                let checked = try await stored.verify(level: .full, identityFile: identityFile)
                 if let failure = checked.report.failure { throw failure }
+                guard isEncrypted || !requiresKey else { throw Self.unauthenticated(copy, advice: await newestEncrypted(besides: copy)) }
                 guard let manifest = checked.report.manifest, let sha256 = checked.report.sha256 else {
                     throw BastionError(.integrity, "the backup could not be verified")
                 }
@@ -70,7 +88,12 @@ package struct ArchiveLookup: Sendable {
                     warnings: found.warnings,
                     newerID: copy.newerID ?? Self.newerID(than: manifest, among: localEntries), location: copy.address)
             } catch {
-                firstFailure = firstFailure ?? error
+                var failure: BastionError = error
+                if requiresKey, error.hint == AgeEncryption.identityHint {
+                    let advice: String = await newestEncrypted(besides: copy)
+                    failure.hint = "\(advice), or if you trust this one, add `--identity FILE --override \(Self.keyCheck)`"
+                }
+                firstFailure = firstFailure ?? failure
                 found.warnings.append("\(copy.address) was skipped: \(error.message)")
             }
         }
@@ -92,7 +115,11 @@ package struct ArchiveLookup: Sendable {
         var listing = Listing()
         for store in stores {
             do throws(BastionError) {
-                listing.copies += try await store.list().map { ArchiveCopy(store: store, name: $0.name, entry: $0) }
+                let entries: [BackupRepository.Entry] = try await store.list()
+                listing.copies += entries.map { ArchiveCopy(store: store, name: $0.name, entry: $0) }
+                if entries.isEmpty, expectedLocations.contains(store.location) {
+                    listing.warnings.append("\(store.location) is missing or empty; if it is not mounted, it may have a newer backup")
+                }
             } catch {
                 listing.failures.append(error)
                 listing.warnings.append("backups in \(store.location) were not considered: \(error.detail ?? error.message)")
@@ -148,6 +175,23 @@ package struct ArchiveLookup: Sendable {
         return listing
     }
 
+    /// What to restore instead of `refused`, for a hint.
+    private func newestEncrypted(besides refused: ArchiveCopy) async -> String {
+        var copies: [ArchiveCopy] = []
+        do throws(BastionError) { copies = try await list(stores).copies } catch {}
+        let manifests: [BackupManifest] = copies.filter { $0.name != refused.name && ArchiveName.isEncrypted($0.name) }
+            .compactMap { $0.entry?.status == .good ? $0.entry?.manifest : nil }
+        guard let newest = manifests.first(where: { $0.cluster.name == clusterName }) else { return "name another backup" }
+        return "name another backup (the newest encrypted one is \(ShellWord.quotedIfNeeded(newest.id)))"
+    }
+
+    private static func unauthenticated(_ copy: ArchiveCopy, advice: String) -> BastionError {
+        refusal(
+            .preconditionFailed, keyCheck, "the backup \"\(copy.address)\" is not encrypted to the cluster's backup key",
+            detail: "It may be forged, and the commands in it would be run.",
+            hint: "\(advice), or if you trust this one, add `--override \(keyCheck)`", overridable: true)
+    }
+
     private static func selector(for word: String) throws(BastionError) -> ArchiveSelector {
         guard word.hasPrefix("@") else { return ["latest", "latest-verified"].contains(word) ? .newest(until: nil) : .named(word) }
         let milliseconds = try TimeArgument.milliseconds(String(word.dropFirst()), now: WallTime.now.description, field: "archive")
@@ -174,8 +218,18 @@ package struct ArchiveLookup: Sendable {
         return " --dir \(ShellWord.quoted(stores[0].location))"
     }
 
+    /// Neither a configuration nor the operator has named a location, so what is found says nothing about the cluster's backups.
+    func isOnWorkstation(searching stores: [any ArchiveStore]) -> Bool {
+        opener.configuration == nil && stores.map(\.location) == [opener.settings.directory]
+    }
+
     package func notFound(_ what: String, in stores: [any ArchiveStore]) -> BastionError {
-        BastionError(
+        guard !isOnWorkstation(searching: stores) else {
+            return BastionError(
+                .notFound, "this machine is not a node, and has no \(what) in \"\(opener.settings.directory)\"",
+                hint: "run the command on a node, or name a location with --dir")
+        }
+        return BastionError(
             .notFound, "there is no \(what) in \(stores.map { "\"\($0.location)\"" }.joined(separator: " or "))",
             hint:
                 "`pgbastion backup list --all\(dirOption(for: stores))` shows what is there and which node has the newest; --dir names another location"

@@ -44,6 +44,8 @@ package struct ArchiveSource {
 
     static let runbookDirectory = "/etc/pgbastion/runbooks.d"
 
+    private var keepsFreeText: Bool { request.keepsFreeText == true }
+
     /// - Parameter digests: What the voters said; the archive's own digest is compared with it.
     package func contents(
         agreement: (_ sha256: String) -> Agreement = { _ in Agreement() }, now: WallTime
@@ -57,7 +59,7 @@ package struct ArchiveSource {
                 .invalidRequest, "the creation time \(time) is not between 1970 and March 2242",
                 hint: "SOURCE_DATE_EPOCH and created_at are seconds since 1970")
         }
-        let archived = try RedactedState(state)
+        let archived = try RedactedState(state, keepsFreeText: keepsFreeText)
         // Voters report the digest of the state they hold, secrets included.
         let agreed = agreement(archived.originalSHA256)
         var contents = BackupContents(
@@ -152,14 +154,14 @@ package struct ArchiveSource {
             FactsFile(
                 system_identifier: state.systemIdentifier.map { "\($0)" }, primary: state.primary?.node.rawValue,
                 timeline: state.primary.map { Int64($0.timeline.rawValue) }, nodes: rows,
-                pgbackrest_files: request.includesConfiguration ? PgBackRestFiles().archived() : nil))
+                pgbackrest_files: request.includesConfiguration ? PgBackRestFiles().archived(keepsCommands: keepsFreeText) : nil))
     }
 
     /// Members 4 and 5. Secrets leave the text in the process that reads the file.
     private func addFiles(to contents: inout BackupContents) throws(BastionError) {
         if request.includesConfiguration {
             do throws(ConfigurationErrors) {
-                let clean = try ConfigurationRedaction.redact(path: configurationPath)
+                let clean = try ConfigurationRedaction.redact(path: configurationPath, for: keepsFreeText ? .encryptedBackup : .backup)
                 contents.configuration = clean.bytes
                 contents.redacted = clean.paths.map { .init(path: $0) }
             } catch {
@@ -177,16 +179,14 @@ package struct ArchiveSource {
                 contents.redacted.append(.init(.omittedFile, name: "\(Self.runbookDirectory)/\(file)", value: reason))
                 continue
             }
-            let hasSecrets: Bool
             do throws(ConfigurationErrors) {
-                let clean = try ConfigurationRedaction.redact(Array(text.utf8), file: file)
-                (contents.runbooks[name], hasSecrets) = (clean.bytes, !clean.paths.isEmpty)
+                let clean = keepsFreeText ? nil : try ConfigurationRedaction.redact(runbook: Array(text.utf8), file: file)
+                contents.runbooks[name] = clean?.bytes ?? Array(text.utf8)
+                if clean?.paths.isEmpty == false { contents.redacted.append(.init(.runbook, name: name)) }
             } catch {
-                // A draft that is not valid YAML yet is saved too.
-                let clean = Redactor().redact(text: text)
-                (contents.runbooks[name], hasSecrets) = (Array(clean.utf8), clean != text)
+                let reason: String = "it is not valid YAML, so only an encrypted backup can hold it"
+                contents.redacted.append(.init(.omittedFile, name: "\(Self.runbookDirectory)/\(file)", value: reason))
             }
-            if hasSecrets { contents.redacted.append(.init(.runbook, name: name)) }
         }
     }
 }

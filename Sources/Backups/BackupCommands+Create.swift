@@ -21,19 +21,26 @@ extension BackupCommands {
                 return try OperationResult(BackupCreateOutput(series: run.series, mode: run.mode, skipped: reason))
             }
             await run.splay()
-            if let allNodes { return try OperationResult(try await allNodes.run()) }
+            if let allNodes {
+                let output = try await allNodes.run()
+                await run.warnOfMissingDataBackup()
+                return try OperationResult(output)
+            }
             await run.ping(.start)
-            let dataBackup = try await data?.perform()
+            let dataBackup: DataBackup? = try await run.backUpData(requested: data)
             if let dataBackup { note("stored \(dataBackup.text)") }
             var output = try await run.carryOut()
             output.dataBackup = dataBackup
             if let dataBackup, dataBackup.hasPageErrors {
-                throw BastionError(
+                let damage = BastionError(
                     .integrity, "backup \(dataBackup.label) was stored, but the database has pages with a wrong checksum",
                     hint: "`pgbackrest info --set=\(dataBackup.label)` with the stanza lists the files; keep the older backups")
+                run.data = .failed(damage)
+                throw damage
             }
             await run.finish(exitStatus: 0)
             output.warnings = run.warnings
+            if dataBackup == nil { await run.warnOfMissingDataBackup() }
             guard run.targets.usesStandardOutput else { return try OperationResult(output) }
             (output.warnings.map { "warning: \($0)" } + [output.text]).forEach(note)
             return .printed(0)
@@ -48,6 +55,36 @@ extension BackupCommands {
 
 /// One run of `backup create`.
 struct BackupRun {
+    /// What became of the backup of the table data.
+    fileprivate enum DataOutcome {
+        case notNeeded, stored
+        /// The run could not find out whether one is due.
+        case undecided(BastionError)
+        /// One was due, and could not be made.
+        case missed(BastionError)
+        /// The error ends the run, and says nothing about its state backup.
+        case failed(BastionError)
+
+        /// It is reported after the state backup has been stored.
+        var deferredFailure: BastionError? {
+            switch self {
+            case .undecided(let error), .missed(let error): error
+            case .notNeeded, .stored, .failed: nil
+            }
+        }
+
+        /// For the catalogue. The command that holds pgBackRest's lock records its own result.
+        var recordedFailure: BastionError? {
+            switch self {
+            case .missed(let error), .failed(let error): error.code == .locked ? nil : error
+            case .notNeeded, .stored, .undecided: nil
+            }
+        }
+
+        var isStored: Bool { if case .stored = self { true } else { false } }
+        var endsRun: Bool { if case .failed = self { true } else { false } }
+    }
+
     let commands: BackupCommands
     package let configuration: NodeConfiguration
     package let input: BackupInput
@@ -63,6 +100,7 @@ struct BackupRun {
     /// What was said, for the ping: at most its last 10 kB.
     private var log: [String] = []
     private var isRecorded = false
+    fileprivate var data: DataOutcome = .notNeeded
 
     package init(commands: BackupCommands, configuration: NodeConfiguration, input: BackupInput) throws(BastionError) {
         self.commands = commands
@@ -92,6 +130,7 @@ struct BackupRun {
 
     var intention: String {
         (input.data == true ? "if this node is the primary, would back up the data with pgBackRest, and " : "")
+            + (dueData == nil ? "" : "if a data backup is due on this node, would take it, and ")
             + "would store a \(mode) backup of series \(series) in \(directory)\(copyDirectories.map { ", and in \($0)" }.joined())"
             + (input.allNodes == true ? ", and likewise on every other node" : "") + (input.noPrune == true ? "" : ", then apply retention")
     }
@@ -121,6 +160,38 @@ struct BackupRun {
         return isClaimed ? nil : "series \(series) already has a backup for this period"
     }
 
+    // MARK: table data
+
+    private var dueData: DataBackupRun? {
+        commands.warnOperator == nil ? nil : DataBackupRun(ifDue: input, configuration: configuration, connection: connection)
+    }
+
+    /// The one of `--data`, or else one that is due. Only the failure of the former ends the run.
+    mutating func backUpData(requested: DataBackupRun?) async throws(BastionError) -> DataBackup? {
+        do throws(BastionError) {
+            if requested == nil, try await dueData?.isDue() != true { return nil }
+        } catch {
+            data = .undecided(error)
+            return nil
+        }
+        do throws(BastionError) {
+            let backup: DataBackup? = if let requested { try await requested.perform() } else { try await dueData?.performDue() }
+            data = .stored
+            return backup
+        } catch {
+            data = requested == nil ? .missed(error) : .failed(error)
+            if data.endsRun { throw error }
+            return nil
+        }
+    }
+
+    func warnOfMissingDataBackup() async {
+        guard let warn = commands.warnOperator, mode == "linearizable",
+            let problem = await DataStanding.problem(ofCluster: configuration.cluster.name, asking: connection)
+        else { return }
+        warn("warning: \(problem)")
+    }
+
     // MARK: the protocol
 
     package mutating func carryOut() async throws(BastionError) -> BackupCreateOutput {
@@ -136,6 +207,7 @@ struct BackupRun {
         let created = try await main.write(archive)
         (self.created, storedSize) = (created, archive.storedSize)
         created.notes.forEach { warn($0) }
+        if let notice = created.manifest.secrets.omissionNotice(isEncrypted: archive.isEncrypted) { warnEvenIfQuiet(notice) }
         for (file, reason) in created.manifest.secrets.entries(of: .omittedFile).sorted(by: <) {
             warn("\(file) is not in the backup: \(reason)")
         }
@@ -153,6 +225,7 @@ struct BackupRun {
             }
         }
         commands.passed(.copied)
+        if !archive.isEncrypted, let notice = await targets.missingKeyNotice(for: created.manifest) { warnEvenIfQuiet(notice) }
         if incomplete.isEmpty, input.noPrune != true {
             // Further directories are pruned only on request, with `backup prune --dir`.
             for store in ([main] + targets.copies.filter { $0.store is RemoteStore }).compactMap(\.store) {
@@ -176,8 +249,14 @@ struct BackupRun {
             incomplete.append(error.oneLine)
         }
         output.kept = goodCount
-        await record(exitStatus: incomplete.isEmpty ? 0 : 7, &incomplete)
+        await record(exitStatus: incomplete.isEmpty && data.deferredFailure == nil ? 0 : 7, &incomplete)
         output.durationSeconds = elapsed
+        if let dataFailure = data.deferredFailure {
+            throw BastionError(
+                .incomplete, "state backup \(created.manifest.id) was stored, but the table data could not be backed up",
+                detail: ([dataFailure.oneLine] + incomplete).joined(separator: "; "),
+                hint: "correct the cause, then run `pgbastion backup --data`")
+        }
         guard incomplete.isEmpty else {
             throw BastionError(
                 .incomplete, "backup \(created.manifest.id) was stored, but a later step failed",
@@ -188,10 +267,12 @@ struct BackupRun {
 
     /// Everything that is needed to go on without the daemon, or nothing.
     private mutating func fetch(existing: [BackupRepository.Entry]) async throws(BastionError) -> NewArchive {
-        let recipients = input.encryptTo.flatMap { $0.isEmpty ? nil : $0 } ?? configuration.backup.recipients
-        // Unencrypted bytes stay off the backup volume if the archive is to be encrypted.
-        let spool = Spool(folder: recipients.isEmpty && targets.main.store is DirectoryStore ? directory : StagingDirectory.parent)
-        let request = try self.request(existing)
+        let recipients = configuration.backup.recipients(replacingConfigured: input.encryptTo)
+        // Unencrypted bytes stay in memory if the archive is to be encrypted.
+        let folder: String = targets.main.store is DirectoryStore ? directory : StagingDirectory.parent
+        let spool = Spool(folder: folder, memoryLimit: recipients.isEmpty ? Spool.memoryLimit : .max)
+        var request = try self.request(existing)
+        request.keepsFreeText = recipients.isEmpty ? nil : true
         guard isOnline else {
             let directory = input.dataDir ?? configuration.raft.dataDirectory
             let (contents, notes) = try OfflineArchive.contents(
@@ -205,7 +286,9 @@ struct BackupRun {
         let client = try connection.client()
         // An error after the first byte is `integrity` and is not retried, so the spool is still empty at a retry.
         let name = try await connection.retrying { () async throws(BastionError) in
-            try await client.fetchArchive(request, timeout: .seconds(3_600)) { (bytes) throws(BastionError) in try spool.append(bytes) }
+            try await client.fetchPermittedArchive(request, timeout: .seconds(3_600)) { (bytes) throws(BastionError) in
+                try spool.append(bytes)
+            }
         }
         return NewArchive(name: name, spool: spool, recipients: recipients)
     }
@@ -277,6 +360,12 @@ struct BackupRun {
         log.append("warning: \(text)")
     }
 
+    private mutating func warnEvenIfQuiet(_ text: String) {
+        guard let warnOperator = commands.warnOperator else { return warn(text) }
+        warnOperator("warning: \(text)")
+        log.append("warning: \(text)")
+    }
+
     private func catalogueLine(exitStatus: Int32) -> BackupRecord {
         var line = BackupRecord(
             id: created?.manifest.id ?? "", series: series, at: wallClockMilliseconds(), node: configuration.node.name,
@@ -312,22 +401,28 @@ struct BackupRun {
     /// Whom to tell of the end, and the catalogue line of a run that failed: none of them changes the exit status.
     package mutating func finish(exitStatus: Int32, _ error: BastionError? = nil) async {
         if let error { log.append("\(error.code.rawValue): \(error.message)\(error.detail.map { ": \($0)" } ?? "")") }
-        if error != nil, !isRecorded, isOnline {
-            do throws(BastionError) {
-                try await connection.client().record(catalogueLine(exitStatus: exitStatus), requestID: .random("backup-"))
-            } catch {
+        let stateLine: BackupRecord? = data.endsRun && created == nil ? nil : catalogueLine(exitStatus: data.endsRun ? 0 : exitStatus)
+        let dataLine: BackupRecord? = data.recordedFailure.map {
+            BackupRecord(
+                id: "", series: BackupStanding.dataSeries, at: wallClockMilliseconds(), node: configuration.node.name,
+                exitStatus: $0.code.exitStatus)
+        }
+        for line in [isRecorded ? nil : stateLine, dataLine].compactMap(\.self) where error != nil && isOnline {
+            do throws(BastionError) { try await connection.client().record(line, requestID: .random("backup-")) } catch {
                 log.append("could not record the run in the cluster: \(error.message)")
             }
         }
         if let path = configuration.backup.textfile {
             do throws(BastionError) {
-                try BackupTextfile(line: catalogueLine(exitStatus: exitStatus), startedAt: startedAt).write(to: path)
+                for line in [stateLine, dataLine].compactMap(\.self) {
+                    try BackupTextfile(line: line, startedAt: startedAt, hasDataBackup: data.isStored).write(to: path)
+                }
             } catch {
                 warn("the metrics could not be written to \"\(path)\": \(error.message)")
             }
         }
         commands.passed(.measured)
-        await ping(exitStatus == 0 || exitStatus == 7 ? .success : .failure)
+        await ping([0, 7].contains(exitStatus) && data.deferredFailure == nil ? .success : .failure)
         commands.passed(.pinged)
     }
 

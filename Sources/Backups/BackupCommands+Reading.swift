@@ -6,7 +6,7 @@ import Operations
 
 /// list, show, verify, diff: they change nothing, but for the quarantine that is asked for.
 extension BackupCommands {
-    /// Copies of one archive that are in the same condition share a row.
+    /// The state backups in this machine's locations.
     package func list(_ input: BackupInput) async throws(BastionError) -> BackupListOutput {
         let lookup = try lookup(input)
         let listing = try await lookup.list(lookup.stores)
@@ -20,10 +20,6 @@ extension BackupCommands {
                 }
             }
             if let series = input.series, entry.manifest?.series != series { continue }
-            if let last = output.backups.last, (last.name, last.status, last.keep) == (entry.name, entry.status.rawValue, entry.isPinned) {
-                output.backups[output.backups.count - 1].locations.append(location)
-                continue
-            }
             var row = BackupListOutput.Row(name: entry.name, sizeBytes: entry.size, status: entry.status.rawValue, keep: entry.isPinned)
             row.locations = [location]
             row.encrypted = ArchiveName.isEncrypted(entry.name)
@@ -36,34 +32,17 @@ extension BackupCommands {
                 row.mode = manifest.source.mode.rawValue
                 row.node = manifest.source.node
             }
-            output.backups.append(row)
+            output.add(copies: row)
         }
         return output
-    }
-
-    /// Names the node that made the cluster's newest backup, if that is not in the list.
-    func addingNewestElsewhere(to list: BackupListOutput, _ input: BackupInput) async -> BackupListOutput {
-        guard input.dir == nil else { return list }
-        let records: [BackupRecordsOperation.Output.Row]
-        do throws(BastionError) {
-            let answer = try await BackupConnection(connect: connect).invoke(BackupRecordsOperation.definition.name, timeout: .seconds(2))
-            records = try JSONText.decode(BackupRecordsOperation.Output.self, from: answer).records
-        } catch {
-            // Listing works without a daemon.
-            return list
-        }
-        let newest = records.first { $0.kind == "backup" && $0.succeeded && $0.series == input.series ?? $0.series }
-        guard let newest, !list.names.contains(newest.id) else { return list }
-        var list = list
-        list.warnings.append("the newest backup, \(newest.id), is not listed here: it was made on \(newest.node)")
-        return list
     }
 
     package func show(_ input: BackupInput) async throws(BastionError) -> OperationResult {
         let lookup = try lookup(input)
         let found = try await lookup.find(input.archive?.words.first ?? "latest")
         let stored = try await found.copies[0].fetch()
-        let manifest = try await stored.manifest(identityFile: lookup.identityFile)
+        var manifest = try await stored.manifest(identityFile: lookup.identityFile)
+        manifest.secrets.redactFreeText()
         var output = try JSONText.decode(BackupShowOutput.self, from: try CanonicalJSON.encode(manifest))
         output.archive = .init(
             path: found.copies[0].address, sizeBytes: stored.file.size, sha256: try stored.file.sha256(), isSealed: stored.checksum != nil)
@@ -138,10 +117,18 @@ extension BackupCommands {
         return BackupDiffOutput(a: a.manifest.id, b: b.manifest.id, changes: changes)
     }
 
-    /// With redacted settings put back, so that they do not look unset. Archives of older versions are redacted here.
+    /// With redacted settings put back, so that they do not look unset. Encrypted and older archives are redacted here.
     private func state(of archive: VerifiedArchive) throws(BastionError) -> JSONValue {
-        var state = try JSONParser.parse(try ArchiveReader.member(ArchiveMember.state, of: archive.file))
-        for (name, value) in archive.manifest.secrets.settings { state.set(.string(value), at: ["pgconfig", "values", name]) }
+        let bytes: [UInt8] = try ArchiveReader.member(ArchiveMember.state, of: archive.file)
+        var state = try JSONParser.parse(try RedactedState.withoutRulePasswords(bytes))
+        let kept: [(String, String)] = (state["pgconfig"]?["values"]?.members ?? []).map { ($0.name, $0.value.string ?? "") }
+        for (name, value) in kept + archive.manifest.secrets.settings.map({ ($0.key, $0.value) }) {
+            state.set(.string(FreeText.archived(setting: name, value: value)), at: ["pgconfig", "values", name])
+        }
+        if let runs = state["runs"]?["runbooks"]?.elements {
+            let shown: [JSONValue] = runs.map { run in .object((run.members ?? []).filter { !["params", "message"].contains($0.name) }) }
+            state.set(.array(shown), at: ["runs", "runbooks"])
+        }
         return Redactor().redact(json: state)
     }
 

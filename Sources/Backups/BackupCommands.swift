@@ -5,6 +5,7 @@ import FoundationEssentials
 import Glibc
 import HTTPAPI
 import Host
+import LocalNode
 import NodeCore
 import Operations
 
@@ -15,6 +16,9 @@ package struct BackupCommands: Sendable {
     package let connect: @Sendable () throws(BastionError) -> any OperationInvoker
     /// Progress, notes and warnings for people.
     package let note: @Sendable (String) -> Void
+    /// Set for a command of an operator or of cron, and heard even with `-q`. Only such a command takes a data backup that is due, and
+    /// objects to a missing one; a step of another procedure does what it is told.
+    package var warnOperator: (@Sendable (String) -> Void)?
     /// The run that has locked the cluster, if this is one of its steps.
     package var lock: (runID: String, fencing: UInt64)?
     /// Told of every point of the write protocol of a backup at which a crash is tested.
@@ -33,17 +37,16 @@ package struct BackupCommands: Sendable {
     ///   - input: Checked against the definition.
     ///   - dryRun: Check, and say what would be done.
     package func run(_ operation: String, input: JSONValue, dryRun: Bool = false) async throws(BastionError) -> OperationResult {
-        let savesData = input["data"]?.bool == true
         let input = try JSONText.decode(BackupInput.self, from: input)
         switch operation {
         case BackupOperations.create.name:
             var result = try await create(input, dryRun: dryRun)
-            guard !savesData, !result.names.isEmpty else { return result }
-            let reminder = "\ncluster state only: no table data is saved without --data (see `pgbastion backup setup --help`)"
+            guard result.data["data_backup"] == nil, !result.names.isEmpty else { return result }
+            let reminder = "\ncluster state only: no table data is saved in this backup"
             result.text += reminder
             result.wideText += reminder
             return result
-        case BackupOperations.list.name: return try OperationResult(await addingNewestElsewhere(to: try await list(input), input))
+        case BackupOperations.list.name: return try OperationResult(try await BackupListing(commands: self, input: input).output())
         case BackupOperations.show.name: return try await show(input)
         case BackupOperations.verify.name: return try OperationResult(try await verify(input))
         case BackupOperations.prune.name: return try OperationResult(try await prune(input, dryRun: dryRun))
@@ -58,11 +61,7 @@ package struct BackupCommands: Sendable {
 
     /// The configuration, without the token file, which an operator need not be able to read.
     package func configuration() throws(BastionError) -> NodeConfiguration {
-        do throws(ConfigurationErrors) {
-            return try ConfigurationFile.load(path: configurationPath, tokenFiles: .skip).configuration
-        } catch {
-            throw error.bastionError
-        }
+        try ConfigurationEntry.load(configurationPath, tokenFiles: .skip).configuration
     }
 
     /// Reading archives needs no configuration file, and a broken one matters only if it has to name the location.

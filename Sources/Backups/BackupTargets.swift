@@ -40,4 +40,22 @@ struct BackupTargets: Sendable {
             throw BastionError(.usage, "cannot write a backup to a terminal", hint: "redirect standard output to a file or a pipe")
         }
     }
+
+    /// The warning for an unencrypted backup in a location where the newest backup of another node is encrypted.
+    func missingKeyNotice(for own: BackupManifest) async -> String? {
+        for store in ([main] + copies).compactMap(\.store) {
+            let entries: [BackupRepository.Entry]
+            // Storing and pruning report a location that fails.
+            do throws(BastionError) { entries = try await store.list() } catch { continue }
+            var seen: Set<String> = [own.source.node]
+            for entry in entries.sorted(by: { $0.isNewer(than: $1) }) {
+                guard let other = entry.manifest, other.cluster.id == own.cluster.id, seen.insert(other.source.node).inserted,
+                    ArchiveName.isEncrypted(entry.name)
+                else { continue }
+                return "this backup is not encrypted, unlike those of \(other.source.node) in \(store.location), so `restore --kit` "
+                    + "refuses it; to get the backup key, run `pgbastion backup setup --ssh` on \(other.source.node)"
+            }
+        }
+        return nil
+    }
 }

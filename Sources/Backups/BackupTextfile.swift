@@ -8,11 +8,14 @@ struct BackupTextfile {
     var line: BackupRecord
     /// Milliseconds.
     var startedAt: Int64
+    /// The run has backed up the table data, which ends an earlier failure to do so.
+    var hasDataBackup: Bool = false
 
     /// Written beside its place and renamed. What this run has no new value for stays: a failed run does not take away when
     /// the last one succeeded.
     package func write(to path: String) throws(BastionError) {
         var samples = Self.samples(in: Files.text(of: path) ?? "")
+        if hasDataBackup { samples = samples.filter { !$0.key.hasSuffix("{series=\"\(BackupStanding.dataSeries)\"}") } }
         for value in values { samples["pgbastion_backup_\(value.name){series=\"\(line.series)\"}"] = value.value }
         try DurableFiles.replace(Self.text(samples), at: path, mode: 0o644)
     }

@@ -38,7 +38,10 @@ package final class NewArchive {
     func staged() async throws(BastionError) -> Staged {
         if let cached { return cached }
         staging?.delete()
-        let staging = try StagingDirectory()
+        // Safety: until it is encrypted, the archive with its commands stays off the disks, unless memory has no room.
+        let places: [String] = ["/dev/shm"] + TemporaryPlace.requested + TemporaryPlace.shared
+        let parent: String = isEncrypted ? TemporaryPlace.choose(among: places, bytes: 3 * UInt64(spool.size)) : StagingDirectory.parent
+        let staging = try StagingDirectory(parent: parent)
         self.staging = staging
         let repository = staging.repository
         var created: BackupRepository.Created

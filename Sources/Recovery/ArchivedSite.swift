@@ -12,11 +12,13 @@ struct ArchivedSite: Sendable {
     private let manifest: BackupManifest
     private let members: [String: [UInt8]]
     private let facts: JSONValue
+    private let kit: RecoveryKit?
     /// Empty for a backup made with `--no-config`.
     package let configuration: ConfigurationText
 
     /// - Parameter members: Contents by path in the archive.
-    package init(manifest: BackupManifest, members: [String: [UInt8]]) throws(BastionError) {
+    package init(manifest: BackupManifest, members: [String: [UInt8]], kit: RecoveryKit? = nil) throws(BastionError) {
+        self.kit = kit
         self.manifest = manifest
         self.members = members
         facts = try JSONParser.parse(members[ArchiveMember.facts] ?? [])
@@ -25,9 +27,39 @@ struct ArchivedSite: Sendable {
 
     /// Only root can create them.
     var pgBackRestFiles: [SiteFile] {
+        if let kit { return kit.missingPgBackRestFiles }
         guard geteuid() == 0 else { return [] }
-        let files = (facts["pgbackrest_files"]?.members ?? []).map { ($0.name, $0.value.string ?? "") }
-        return PgBackRestFiles().restored(from: Dictionary(files) { first, _ in first })
+        return PgBackRestFiles().restored(from: archivedPgBackRestFiles)
+    }
+
+    private var archivedPgBackRestFiles: [String: String] {
+        Dictionary((facts["pgbackrest_files"]?.members ?? []).map { ($0.name, $0.value.string ?? "") }) { first, _ in first }
+    }
+
+    /// Only the kit has pgBackRest's secrets, so its file is written even if the backup's is newer.
+    var kitWarnings: [String] {
+        guard let names = kit?.pgBackRestDifferences(from: archivedPgBackRestFiles), !names.isEmpty, !pgBackRestFiles.isEmpty else {
+            return []
+        }
+        return [
+            "pgBackRest is configured from the recovery kit, but the backup differs in \(names.joined(separator: ", ")); "
+                + "if the kit is out of date, use a newer one, or write \(PgBackRestConfiguration.path) first"
+        ]
+    }
+
+    /// No backup contains the key files that its configuration names.
+    static func missingKeyFiles(of settings: NodeConfiguration.Backup) -> [String] {
+        let named: [(key: String, paths: [String])] = [
+            ("encrypt_to", settings.recipients), ("identity_file", [settings.identityFile].compactMap(\.self)),
+        ]
+        return named.flatMap { key, paths in
+            paths.filter { $0.hasPrefix("/") && !Files.isReachable($0) }.map { "backup.\(key) names \($0), which is not on this machine" }
+        }
+    }
+
+    /// The backup key and the other files of a recovery kit; none without one.
+    func kitFiles(for configuration: NodeConfiguration, at path: String) throws(BastionError) -> [SiteFile] {
+        try kit?.files(for: configuration, at: path) ?? []
     }
 
     /// A runbook that lost a secret gets a name under which it cannot run.

@@ -8,6 +8,7 @@ import Host
 import LocalNode
 import NodeCore
 import Operations
+import PostgresControl
 
 /// `backup drill`: a restore into a scratch directory, which changes nothing on this node.
 package struct BackupDrill {
@@ -20,17 +21,21 @@ package struct BackupDrill {
 
     package func run() async throws(BastionError) -> BackupDrillOutput {
         let configuration = try RecoverySite.configurationIfPresent(at: commands.configurationPath)
-        let lookup = try ArchiveLookup(location: input.dir, identity: input.identity, configuration: configuration)
+        var lookup = try ArchiveLookup(location: input.dir, identity: input.identity, configuration: configuration)
+        if input.restoresData, let key = configuration?.backup.keyFile, input.override?.contains(ArchiveLookup.keyCheck) != true {
+            lookup.requireKey(key)
+        }
         let source = try RestoreSource(try await open(in: lookup))
         for warning in source.archive.warnings { commands.note("warning: \(warning)") }
         // /tmp is often in memory, and too small for a database.
-        let parent = input.temp ?? getenv("TMPDIR").map { String(cString: $0) } ?? (input.restoresData ? "/var/tmp" : "/tmp")
+        let places: [String] = TemporaryPlace.requested + (input.restoresData ? ["/var/tmp"] : TemporaryPlace.shared)
+        let parent: String = input.temp ?? TemporaryPlace.choose(among: places)
         let scratch = try ScratchDirectory(in: parent)
         defer { scratch.delete() }
         let digest = try RestoreRehearsal(manifest: source.manifest, sha256: source.archive.sha256, state: source.state)
             .run(in: scratch.path + "/raft")
         let data = input.restoresData ? try await restoreData(of: source, configuration, into: scratch.path + "/data") : nil
-        let output = BackupDrillOutput(
+        var output = BackupDrillOutput(
             id: source.manifest.id, stateSHA256: digest, durationSeconds: (ContinuousClock.now - started).inSeconds,
             steps: [
                 "verified    \(source.manifest.id), \(source.archive.isSealed ? "good" : "unsealed")",
@@ -39,6 +44,12 @@ package struct BackupDrill {
             ] + (data == nil ? ["skipped     the table data; --data restores them too"] : []), postgres: data?.postgres,
             failures: data?.failures ?? [])
         if output.ok, let node = configuration?.node.name { await record(output, of: source, on: node) }
+        if data == nil, commands.warnOperator != nil {
+            let connection = BackupConnection(connect: commands.connect)
+            if let problem = await DataStanding.problem(ofCluster: source.manifest.cluster.name, asking: connection) {
+                (output.ok, output.failures) = (false, [problem])
+            }
+        }
         return output
     }
 
@@ -64,11 +75,13 @@ package struct BackupDrill {
         }
         let query = input.query ?? BackupDrillInput.defaultQuery
         let database: String = input.database ?? configuration.postgresql?.connection.database ?? "postgres"
-        let (point, rows) = try await recovery.intoScratch(directory, query: query, database: database, note: commands.note)
+        let copy = try await recovery.intoScratch(directory, query: query, database: database, note: commands.note)
+        let (point, rows) = (copy.point, copy.rows)
+        let verification: Verification = copy.verification ?? Verification(error: "the restored server accepted no connection")
         let age = (point.lastCommitAt ?? point.backupStartedAt).flatMap { WallTime.seconds(from: $0, to: startedAt) }
         let postgres = BackupDrillOutput.Postgres(
-            method: recovery.plan.method.name, point: point, rows: rows, rtoSeconds: (ContinuousClock.now - started).inSeconds,
-            rpoSeconds: age.map { max(0, $0) })
+            method: recovery.plan.method.name, point: point, rows: rows, verification: verification,
+            rtoSeconds: (ContinuousClock.now - started).inSeconds - verification.durationSeconds, rpoSeconds: age.map { max(0, $0) })
         // A comparison with an aggregate of an empty table gives NULL, not false.
         return (postgres, postgres.failures(against: input) + (rows == [[nil]] ? ["the query returned NULL"] : []))
     }

@@ -25,6 +25,7 @@ package struct ConfigurationInit: Sendable {
 
     package func run() async throws(BastionError) -> OperationResult {
         guard !(bootstraps && input.join != nil) else { throw BastionError(.usage, "--bootstrap and --join cannot be combined") }
+        guard input.kit != "-" || input.tokenFile != "-" else { throw RestoreSource.sharedInput }
         let given = try input.tokenFile.map { path throws(BastionError) in try TokenFile.token(in: path) }
         let old = Files.text(of: file)
         let exists = Files.isReachable(file)
@@ -50,8 +51,10 @@ package struct ConfigurationInit: Sendable {
                 hint: "replace it with --force")
         }
         let archived = site.map { $0.runbooks(besideConfiguration: file) + $0.pgBackRestFiles } ?? []
-        let files = [values.file(at: file)] + archived.filter { !$0.exists }
+        let kitFiles: [SiteFile] = try site?.kitFiles(for: configuration, at: file) ?? []
+        let files = [values.file(at: file)] + (archived + kitFiles).filter { !$0.exists }
         try write(files, configuration, given, keepingOld: exists ? old : nil)
+        if site != nil { ArchivedSite.missingKeyFiles(of: configuration.backup).forEach { log("warning: \($0)") } }
         if bootstraps, input.out == nil { try MembershipFiles(configuration: configuration).allowFirstBootstrap(configurationPath: file) }
         let next = (isNew && given == nil ? copying(token) : []) + next(configuration, token)
         var lines = files.map { "wrote \($0.path)" } + (token.map { ["the token is in \($0)"] } ?? [])
@@ -95,16 +98,20 @@ package struct ConfigurationInit: Sendable {
         log("PostgreSQL\(version): programs in \(programs), data in \(data)\(rest)")
     }
 
-    /// The files of `--from-backup`.
+    /// The files of `--from-backup` and `--kit`.
     private func archivedSite() async throws(BastionError) -> ArchivedSite? {
-        guard input.fromBackup != nil || input.dir != nil || input.identity != nil else { return nil }
-        guard let archive = input.fromBackup, input.join != nil else {
+        guard input.fromBackup != nil || input.dir != nil || input.identity != nil || input.kit != nil else { return nil }
+        guard let archive = input.fromBackup ?? input.kit.map({ _ in "latest" }), input.join != nil else {
             throw BastionError(
-                .usage, "--dir and --identity need --from-backup, which needs --join",
+                .usage, "--dir and --identity need --from-backup or --kit, which need --join",
                 hint: "the first node is rebuilt by `pgbastion restore ARCHIVE --bootstrap`")
         }
-        let lookup = try ArchiveLookup(location: input.dir, identity: input.identity, configuration: nil)
-        return try RestoreSource(try await lookup.open(archive)).files
+        var options: RestoreInput = RestoreInput(archive: archive)
+        (options.dir, options.identity, options.kit) = (input.dir, input.identity, input.kit)
+        options.override = ["unsealed"] + (input.override ?? [])
+        let source: RestoreSource = try await RestoreSource.open(options, configuration: nil)
+        for warning in source.archive.warnings + source.files.kitWarnings { log("warning: \(warning)") }
+        return source.files
     }
 
     /// What concerns the whole cluster, from a member; values that are defaults are not written.

@@ -80,7 +80,7 @@ package struct DataRecovery: Sendable {
 
     func intoScratch(
         _ directory: String, query: String, database: String, note: @escaping @Sendable (String) -> Void
-    ) async throws(BastionError) -> (point: RecoveredPoint, rows: [[String?]]) {
+    ) async throws(BastionError) -> DataRestore.ScratchResult {
         try await restore.intoScratch(directory, query: query, database: database, progress: progress(note))
     }
 
@@ -89,9 +89,9 @@ package struct DataRecovery: Sendable {
         let last = Mutex<(text: String, at: ContinuousClock.Instant)>(("", .now))
         let (copying, replaying) = ("restoring the data with \(plan.method.name)", "replaying WAL up to \(plan.target.text)")
         return { report in
-            let text = report.progress.phase == "recovering" ? replaying : copying
+            let text: String = ["recovering": replaying, "verifying": "verifying the pages"][report.progress.phase] ?? copying
             last.withLock { last in
-                guard last.text != replaying || text == replaying, last.text != text || last.at + .seconds(10) < .now else { return }
+                guard last.text != replaying || text != copying, last.text != text || last.at + .seconds(10) < .now else { return }
                 let copied: UInt64? = report.progress.bytesCopied
                 let detail = text == copying ? copied.map { "\($0 >> 20) MiB" } : report.recentOutput.last
                 note(last.text == text ? "\(text): \(detail ?? "running")" : text)

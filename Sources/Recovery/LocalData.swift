@@ -46,6 +46,7 @@ package struct LocalData: Sendable {
             try site.requireStopped()
             let state = try clusterState()
             hold = try site.hold()
+            if options.stop == true { try await push.prepareStop(as: user) }
             // A guard that outlives its server could let it continue the segment that is about to be archived.
             if options.stop == true || DataRestore.postmaster(of: input.dataDirectory) == nil { try await stopPostgres() }
             let answers = await MemberProbe(configuration: site.configuration).ask(site.otherMembers(in: state))

@@ -122,7 +122,6 @@ package struct NodeJoining {
             detail: "It has \(SizeValue(bytes: free)) free, and the primary has \(SizeValue(bytes: needed)).")
     }
 
-    /// After `secrets rotate`, the API token alone no longer admits a node.
     private func writeSecrets(for configuration: NodeConfiguration) throws(BastionError) {
         let account: ServiceAccount = ServiceAccount(configuration)
         if let file = configuration.api.authTokenFile, let token = order.peer.token {

@@ -51,10 +51,8 @@ package struct PeerSettings: Codable, Sendable {
         let own: NodeConfiguration = site.configuration
         member = site.ownAddress.description
         configuration = try Files.read(path) ?? ""
-        token = own.api.authToken?.revealed
-        var secrets: MemberSecrets = MemberSecrets.load(for: own)
-        secrets.tokens = []
-        memberSecrets = secrets
+        token = own.apiToken?.revealed
+        memberSecrets = MemberSecrets.load(for: own)
         // Safety: a certificate and its key identify one node.
         let personal: [String?] = [own.api.tls, own.raft.tls].flatMap { [$0?.certificateFile, $0?.keyFile] } + [own.api.authTokenFile]
         let beside: [String] = Self.paths(in: Paths.enclosingDirectory(of: path), depth: Self.depthLimit)

@@ -1,3 +1,4 @@
+import Backups
 import ClusterModel
 import ConfigFiles
 import FailoverCore
@@ -53,7 +54,10 @@ enum RecoveryText {
         guard let token = site.configuration.api.authTokenFile else { return list }
         let (host, port) = (site.configuration.node.address.text, site.configuration.raft.bindPort.number)
         let member = port == 8300 ? host : MemberProbe.Address(name: nil, host: host, port: port).description
-        let options = input.archive == "-" ? [] : [("from-backup", input.archive), ("dir", input.dir), ("identity", input.identity)]
+        var options: [(String, String?)] =
+            input.archive == "-" ? [] : [("from-backup", input.archive), ("dir", input.dir), ("identity", input.identity)]
+        options.append(("kit", input.kit == "-" ? "FILE" : input.kit))
+        if input.passesOver(ArchiveLookup.keyCheck) { options.append(("override", ArchiveLookup.keyCheck)) }
         let backup = options.compactMap { name, value in value.map { " --\(name) \(ShellWord.quotedIfNeeded(Redactor().redact(text: $0)))" }
         }.joined()
         let secret = site.configuration.raft.secretFile.map { "scp \(host):\($0) \($0); chown postgres: \($0); " } ?? ""

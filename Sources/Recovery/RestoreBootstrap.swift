@@ -80,13 +80,15 @@ package struct RestoreBootstrap: Sendable {
         let hasData = configuration.postgresql?.dataDirectory.map(DataRestore.hasData) ?? false
         let runbooks = isRebuilt ? source.files.runbooks(besideConfiguration: site.configurationPath) : []
         let kept = runbooks.filter { $0.exists && Files.text(of: $0.path) != $0.text }
+        let kitFiles: [SiteFile] = try source.files.kitFiles(for: configuration, at: site.configurationPath)
+        let foreign: [SiteFile] = kitFiles.filter { $0.isSecret && $0.exists && Files.text(of: $0.path) != $0.text }
         let others = source.state.memberNodes.filter { $0.name != site.node }
         return Plan(
             source: source, movesTo: site.swap.exists ? site.swap.sibling("pre-restore", time.compact) : nil, time: time,
-            warnings: warnings(answers),
+            warnings: warnings(answers) + foreign.map { "kept, although it differs from the recovery kit: \($0.path)" },
             configurationNotes: configurationNotes() + kept.map { "kept, although it differs from the backup: \($0.path)" }, data: data,
-            toolFiles: isRebuilt ? source.files.pgBackRestFiles.filter { !$0.exists } : [],
-            siteFiles: runbooks.filter { !$0.exists } + node.files,
+            toolFiles: isRebuilt || input.kit != nil ? source.files.pgBackRestFiles.filter { !$0.exists } : [],
+            siteFiles: (runbooks + kitFiles).filter { !$0.exists } + node.files,
             next: isRebuilt && !hasData
                 ? RecoveryText.nextAfterRebuild(site, input: input, others: others)
                 : RecoveryText.next(site, others: others))
@@ -130,7 +132,7 @@ package struct RestoreBootstrap: Sendable {
     }
 
     private func warnings(_ answers: [MemberProbe.Answer]) -> [String] {
-        var list = source.archive.warnings + node.warnings
+        var list = source.archive.warnings + node.warnings + source.files.kitWarnings
         let age = Duration.milliseconds(wallClock() - source.manifest.createdAt.seconds * 1000)
         if age > configuration.backup.maxAge {
             list.append("the backup is \(RecoveryText.age(age)) old; backup.max_age is \(RecoveryText.age(configuration.backup.maxAge))")

@@ -18,8 +18,16 @@ package struct RestoreSection: Sendable {
 
         package var isEmpty: Bool { changes.isEmpty && removals.isEmpty }
         package var lines: [String] {
-            changes.map { "\($0.name): \($0.before ?? "not managed") -> \($0.after)" }
-                + removals.map { "\($0.name): \($0.before) -> not managed" }
+            shownChanges.map { "\($0.name): \($0.before ?? "not managed") -> \($0.after ?? "not managed")" }
+        }
+
+        /// Changes and removals without free text.
+        fileprivate var shownChanges: [(name: String, before: String?, after: String?)] {
+            let all: [(String, String?, String?)] = changes.map { ($0.0, $0.1, $0.2) } + removals.map { ($0.0, $0.1, nil) }
+            return all.map { name, before, after in
+                let shown: (String) -> String = { FreeText.archived(setting: name, value: $0) }
+                return (name, before.map(shown), after.map(shown))
+            }
         }
     }
 
@@ -90,7 +98,7 @@ package struct RestoreSection: Sendable {
 
 extension RestoreSection.Plan {
     package func answer(isDone: Bool) -> OperationResult {
-        let rows = changes.map { row($0.name, $0.before, $0.after) } + removals.map { row($0.name, $0.before, nil) }
+        let rows = shownChanges.map { row($0.name, $0.before, $0.after) }
         let head =
             isEmpty
             ? "the managed settings are those of \(archive): nothing to do"

@@ -34,6 +34,7 @@ package struct RestoredNode: Sendable {
                 guard let program = hook.arguments.first, program.hasPrefix("/"), !Files.isExecutable(program) else { return nil }
                 return "hooks.\(hook.key) runs \(program), which is not on this machine"
             }
+            warnings += ArchivedSite.missingKeyFiles(of: configuration.backup)
             if source.files.configuration.values.isEmpty { warnings.append("the backup has no configuration: defaults are used") }
         }
         let secrets = [

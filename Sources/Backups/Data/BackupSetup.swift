@@ -29,8 +29,11 @@ package struct BackupSetup {
     package func run() async throws(BastionError) -> OperationResult {
         let plan = try await BackupSetupPlan(input: input, commands: commands)
         var output = BackupSetupOutput(stanza: plan.configuration.stanza, steps: [])
+        output.warnings += plan.warnings
         do throws(BastionError) {
+            output.steps += try await saveKit(plan)
             output.steps += try await configure(plan)
+            output.steps += plan.expiries
             output.steps += try await enableArchiving(plan)
             let backup = try await backUpData(plan)
             output.dataBackup = backup
@@ -41,13 +44,23 @@ package struct BackupSetup {
             failure.hint = "\(error.hint ?? "correct the cause"); then repeat `pgbastion backup setup`, which skips what is done"
             throw failure
         }
-        let copies = (input.copyTo ?? []).map { " --copy-to \(ShellWord.quoted($0).replacing("%", with: #"\%"#))" }.joined()
-        let schedule = ShellWord.quoted("30 1 * * * root \(HostProcess.ownProgram) backup --data -q\(copies)")
-        output.next = [
-            "keep a copy of \(PgBackRestConfiguration.path) outside the cluster: state backups omit its secrets, and a restore needs them",
-            "on every data node: echo \(schedule) >/etc/cron.d/pgbastion-data",
-        ]
+        let copies: String = plan.kit.locations.filter { !plan.site.backup.copyTo.contains($0) }
+            .map { " --copy-to \(ShellWord.quoted($0).replacing("%", with: #"\%"#))" }.joined()
+        let schedule = ShellWord.quoted("30 1 * * * root \(HostProcess.ownProgram) backup -q --lock-wait 5m\(copies)")
+        output.next = ["on every data node: echo \(schedule) >/etc/cron.d/pgbastion-data"]
         return try OperationResult(output)
+    }
+
+    /// Safety: nothing is encrypted with a key or passphrase before the kit that holds it was read back.
+    private func saveKit(_ plan: BackupSetupPlan) async throws(BastionError) -> [String] {
+        var done: [String] = []
+        if let (kit, destination) = plan.kit.saving {
+            try await destination.save(kit)
+            done.append("saved the recovery kit in \(destination.text); `pgbastion restore --bootstrap --kit FILE` restores from it")
+            done += kit.otherNeeds.map { "besides the kit, a restore needs \($0)" }
+        }
+        for node in plan.keyHolders where plan.kit.key != nil { try await plan.installKey(on: node) }
+        return done
     }
 
     /// Safety: no node's configuration changes before every node has read the stanza with the new one.
@@ -80,7 +93,7 @@ package struct BackupSetup {
             let ready = pending.filter { $0["setting"] == "archive_mode" }.compactMap { $0["node"]?.string }
             if let node = restarts.first(where: { !ready.contains($0.rawValue) }) { throw Self.notArchiving(node, code: .busy) }
         }
-        let progress = ElapsedTimeNotes.start("restarting PostgreSQL to turn archive_mode on", note: commands.note)
+        let progress = ElapsedTimeNotes.start("restarting PostgreSQL to change archive_mode", note: commands.note)
         defer { progress.cancel() }
         let answer = try await change("node.restart", input: ["pending": .bool(true)], timeout: Self.restartTimeout)
         return done + [answer["summary"]?.string].compactMap(\.self)
@@ -104,8 +117,10 @@ package struct BackupSetup {
     }
 
     private func backUpStateAndDrill(_ plan: BackupSetupPlan, into output: inout BackupSetupOutput) async throws(BastionError) {
-        var options = BackupInput()
-        (options.copyTo, options.splay) = (input.copyTo, DurationValue(.zero))
+        var (options, commands) = (BackupInput(), commands)
+        // The data backup has just been taken, which the daemons may not have seen yet.
+        commands.warnOperator = nil
+        (options.copyTo, options.splay) = (plan.kit.locations, DurationValue(.zero))
         let state = try JSONText.decode(BackupCreateOutput.self, from: try await commands.create(options, dryRun: false).data)
         output.steps.append(
             "state backup \(state.id ?? "-") in \(([state.path].compactMap(\.self) + state.copies).joined(separator: ", "))")

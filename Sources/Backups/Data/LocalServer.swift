@@ -32,6 +32,12 @@ package struct LocalServer: Sendable {
           'has_archive_timeout', current_setting('archive_timeout') <> '0', 'is_in_recovery', pg_is_in_recovery(),
           'signed_identifier', system_identifier) FROM pg_control_system()
         """
+    /// Until the first checkpoint after a promotion, only the minimum recovery point is on the new timeline.
+    private static let pathQuery: String = """
+        SELECT json_build_object('timeline', timeline, 'is_replica', pg_is_in_recovery(), 'history',
+          encode(pg_read_binary_file('pg_wal/' || lpad(upper(to_hex(timeline)), 8, '0') || '.history', 0, 16777216, true), 'escape'))
+        FROM pg_control_checkpoint(), pg_control_recovery(), greatest(timeline_id, min_recovery_end_timeline) AS timeline
+        """
 
     package let input: PostgresSettingsInput
     let account: ServiceAccount
@@ -44,17 +50,29 @@ package struct LocalServer: Sendable {
     }
 
     package func settings() async throws(BastionError) -> Settings {
+        try JSONText.decode(Settings.self, from: try await answer(to: Self.settingsQuery))
+    }
+
+    /// The history of the running server.
+    func recoveryPath() async throws(BastionError) -> RecoveryPath {
+        let row: JSONValue = try JSONParser.parse(try await answer(to: Self.pathQuery))
+        return RecoveryPath(
+            timeline: TimelineID(UInt32(clamping: row["timeline"]?.integer ?? 1)), historyFile: row["history"]?.string ?? "",
+            isReplica: row["is_replica"]?.bool == true)
+    }
+
+    private func answer(to query: String) async throws(BastionError) -> [UInt8] {
         let outcome = try await run(
             [
                 input.binDirectory + "/psql", "-XAtw", "--host=\(input.socketDirectory)", "--port=\(input.port)",
-                "--username=\(input.superuser)", "--dbname=\(input.database)", "--command=\(Self.settingsQuery)",
+                "--username=\(input.superuser)", "--dbname=\(input.database)", "--command=\(query)",
             ], timeout: .seconds(60))
         guard outcome.exitStatus == 0 else {
             throw BastionError(
                 .unavailable, "could not query this node's PostgreSQL", detail: outcome.errorLines.first,
                 hint: "run this as root or \(account.name), and see `pgbastion status`")
         }
-        return try JSONText.decode(Settings.self, from: outcome.output)
+        return outcome.output
     }
 
     /// - Parameter lines: Its standard input, which may hold secrets.

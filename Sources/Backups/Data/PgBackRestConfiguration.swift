@@ -46,6 +46,13 @@ package struct PgBackRestConfiguration: Codable, Sendable, Hashable {
         }
     }
 
+    /// The value that `pgbackrest backup` uses: a section for that command comes before the general one.
+    func valueForBackup(of name: String) -> String? {
+        ["\(stanza):backup", stanza, "global:backup", "global"].compactMap { section in
+            options.last { $0.section == section && $0.name == name }
+        }.first?.value
+    }
+
     mutating func removeOptions(where matches: (String) -> Bool) {
         options.removeAll { [stanza] in [stanza, "global"].contains($0.section) && matches($0.name) }
     }

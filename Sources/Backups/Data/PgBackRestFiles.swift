@@ -13,7 +13,7 @@ package struct PgBackRestFiles {
     private static let packagedLines: Set<String> = ["[global]", "repo1-path=/var/lib/pgbackrest"]
 
     /// Redacted contents by path relative to `directory`; nil if pgBackRest is not configured.
-    func archived() -> [String: String]? { contents(changing: Self.redacted) }
+    func archived(keepsCommands: Bool = false) -> [String: String]? { contents { Self.redacted($0, keepsCommands: keepsCommands) } }
 
     /// The same with the secrets, for another node.
     package func copied() -> [String: String]? { contents { $0 } }
@@ -70,8 +70,15 @@ package struct PgBackRestFiles {
         name == mainName || (name.hasPrefix("conf.d/") && name.hasSuffix(".conf") && name.count(where: { $0 == "/" }) == 1)
     }
 
-    private static func redacted(_ line: String) -> String {
+    private static func redacted(_ line: String, keepsCommands: Bool) -> String {
         let option = line.prefix { $0 != "=" && !$0.isWhitespace }
+        if option == "recovery-option" || option.split(separator: "-").contains("cmd") {
+            let parts: [String] = line.split(separator: "=", maxSplits: option == "recovery-option" ? 2 : 1).map(String.init)
+            guard !keepsCommands, parts.count > 1, let value = parts.last else { return line }
+            // pgBackRest accepts dashes in the name of a setting.
+            let name: String = parts.count == 3 ? parts[1].filter { !$0.isWhitespace }.replacing("-", with: "_") : "command"
+            return (parts.dropLast() + [FreeText.archived(setting: name, value: value)]).joined(separator: "=")
+        }
         return isSecret(option: option) ? "\(option)=\(Redactor.mark)" : Redactor().redact(text: line)
     }
 }

@@ -12,6 +12,8 @@ struct RepositoryChoice {
     var passphrase: Secret?
     /// For a repository that needs a new one.
     let newPassphrase: Secret
+    /// The cluster archives nowhere, so `existing` serves another one, such as the original of a copy.
+    var isInherited: Bool = false
     var variable: (String) -> String? = ExternalTool.variable
 
     /// The options that tell one repository from another.
@@ -22,15 +24,19 @@ struct RepositoryChoice {
         var wanted = existing.shared
         let isConfigured = !wanted.options.isEmpty
         var isNew = false
+        // Other stanzas share the options in `[global]`.
+        let isOnlyStanza: Bool = wanted.options.allSatisfy { ["global", wanted.stanza].contains(String($0.section.prefix { $0 != ":" })) }
         if let repo = input.repo {
             let location = try Self.options(location: repo)
             isNew = Self.identifying.contains { location[$0] != existing[$0] }
-            guard !isNew || !isConfigured || input.replace == true else {
+            guard !isNew || !isConfigured || isInherited && isOnlyStanza || input.replace == true else {
                 throw refusal(
                     .preconditionFailed, "other_repository", "pgBackRest is configured for another repository on this node",
                     hint: "omit --repo to keep it, or add --replace; its backups stay where they are")
             }
             if isNew { wanted.removeOptions { name in ["type", "host", "s3-", "storage-"].contains { name.hasPrefix("repo1-" + $0) } } }
+            // WAL is pushed to every repository.
+            if isNew, isInherited { wanted.removeOptions { $0.prefixMatch(of: /repo\d+-/) != nil && !$0.hasPrefix("repo1-") } }
             for (name, value) in location.sorted(by: <) where isNew || name != "repo1-host-config" { wanted[name] = value }
             if location["repo1-type"] == "s3", let key = variable("AWS_ACCESS_KEY_ID"), let secret = variable("AWS_SECRET_ACCESS_KEY") {
                 guard variable("AWS_SESSION_TOKEN") == nil else {
@@ -44,9 +50,17 @@ struct RepositoryChoice {
             throw BastionError(.usage, "--repo is needed: pgBackRest is not configured on this node", hint: Self.forms)
         }
         try chooseEncryption(in: &wanted, isNew: isNew)
-        wanted["repo1-retention-full"] = input.retentionFull.map { "\($0)" } ?? wanted["repo1-retention-full"] ?? "2"
+        // Safety: a file without a retention keeps every backup, so only a new file gets a default.
+        if let count = input.retentionFull ?? (isConfigured ? nil : 2) { wanted["repo1-retention-full"] = "\(count)" }
         wanted["start-fast"] = wanted["start-fast"] ?? "y"
+        // By default pgBackRest keeps its locks in /tmp, and makes no backup while that is full. Locks that may be in use do not move.
+        if !isConfigured { wanted["lock-path"] = "/dev/shm/pgbackrest" }
         for text in input.option ?? [] { try apply(option: text, to: &wanted) }
+        guard input.retentionFull == nil || wanted.valueForBackup(of: "repo1-retention-full-type") != "time" else {
+            throw BastionError(
+                .usage, "--retention-full counts backups, but this repository's retention is in days",
+                hint: "use --option repo1-retention-full=DAYS, or add --option repo1-retention-full-type=count")
+        }
         guard wanted["repo1-type"] != "s3" || wanted["repo1-s3-key"] != nil || wanted["repo1-s3-key-type"] != nil else {
             throw BastionError(
                 .usage, "the S3 repository has no credentials",
@@ -58,12 +72,20 @@ struct RepositoryChoice {
         return wanted
     }
 
+    /// Whether both name the same first repository.
+    static func isSamePlace(_ first: PgBackRestConfiguration, _ second: PgBackRestConfiguration) -> Bool {
+        func value(_ name: String, in configuration: PgBackRestConfiguration) -> String? {
+            configuration[name] ?? ["repo1-type": "posix", "repo1-path": "/var/lib/pgbackrest"][name]
+        }
+        return identifying.allSatisfy { value($0, in: first) == value($0, in: second) }
+    }
+
     private func chooseEncryption(in wanted: inout PgBackRestConfiguration, isNew: Bool) throws(BastionError) {
         let (isPlain, present) = (input.noEncryption == true, existing["repo1-cipher-pass"])
         guard !isPlain || passphrase == nil else { throw BastionError(.usage, "--no-encryption excludes --passphrase-file") }
         if isNew {
             wanted["repo1-cipher-type"] = isPlain ? nil : "aes-256-cbc"
-            wanted["repo1-cipher-pass"] = isPlain ? nil : passphrase?.revealed ?? present ?? newPassphrase.revealed
+            wanted["repo1-cipher-pass"] = isPlain ? nil : passphrase?.revealed ?? (isInherited ? nil : present) ?? newPassphrase.revealed
         } else if let passphrase, present == nil, existing["repo1-cipher-type"] == "aes-256-cbc" {
             // A configuration from a state backup lacks it.
             wanted["repo1-cipher-pass"] = passphrase.revealed

@@ -37,6 +37,12 @@ struct SetupStep: Codable, Sendable {
     var systemIdentifier: UInt64
     /// What all nodes share.
     package var configuration: PgBackRestConfiguration
+    /// With it, the step is `exchangeKey`, whatever its action.
+    var clusterName: String?
+    /// To install.
+    var key: BackupKey?
+    /// For `backUp`: the archive may lack WAL since the backups that are there.
+    var needsBackup: Bool?
 
     func perform(configurationPath: String) async throws(BastionError) -> Reply {
         let site = try RecoverySite(configurationPath: configurationPath, tokenFiles: .skip)
@@ -48,12 +54,14 @@ struct SetupStep: Codable, Sendable {
         guard reply.settings.systemIdentifier == systemIdentifier else {
             throw BastionError(.preconditionFailed, "this machine belongs to another cluster")
         }
-        let wanted = completed(for: server)
+        let wanted = configuration.completed(for: server)
         let staged = PgBackRest(
             server: server, configuration: wanted, invocation: ["pgbackrest", "--config=\(PgBackRestConfiguration.stagedPath)"])
         let active = PgBackRest(server: server, configuration: wanted)
         switch action {
-        case .inspect: try await inspect(server)
+        case .inspect:
+            try ArchivingChange.requireNoOverride(in: site.configuration.postgresql?.localParameters ?? [:], for: configuration)
+            try await inspect(server)
         case .stage: try SiteFile(path: PgBackRestConfiguration.stagedPath, text: wanted.text).write(for: server.account)
         case .createStanza: try await createStanza(with: staged)
         case .verify: _ = try await staged.stored(systemIdentifier: systemIdentifier)
@@ -61,7 +69,7 @@ struct SetupStep: Codable, Sendable {
         case .backUp:
             try await active.run("check")
             reply.newestBackup = try await active.stored(systemIdentifier: systemIdentifier).backups.last
-            guard reply.newestBackup == nil else { break }
+            guard reply.newestBackup == nil || needsBackup == true else { break }
             reply.newestBackup = try await active.backUp(type: .full, systemIdentifier: systemIdentifier)
         case .confirm:
             reply.newestBackup = try await active.stored(systemIdentifier: systemIdentifier).backups.last
@@ -70,14 +78,17 @@ struct SetupStep: Codable, Sendable {
         return reply
     }
 
-    private func completed(for server: LocalServer) -> PgBackRestConfiguration {
-        var wanted = configuration
-        wanted["pg1-path"] = Paths.absolute(server.input.dataDirectory)
-        wanted["pg1-port"] = "\(server.input.port)"
-        wanted["pg1-socket-path"] = server.input.socketDirectory
-        wanted["pg1-user"] = server.input.superuser
-        wanted["pg1-database"] = server.input.database
-        return wanted
+    /// On any node, also a witness, which makes the state backups while it is the Raft leader.
+    ///
+    /// - Returns: The key that the node had.
+    func exchangeKey(configurationPath: String) throws(BastionError) -> BackupKey? {
+        let site = try RecoverySite(configurationPath: configurationPath, tokenFiles: .skip)
+        guard site.node == node, site.clusterName == clusterName else {
+            throw BastionError(.preconditionFailed, "this machine is node \"\(site.node)\" of cluster \"\(site.clusterName)\"")
+        }
+        let former: BackupKey? = try BackupKey.read(besideConfiguration: configurationPath)
+        try key?.install(besideConfiguration: configurationPath, for: ServiceAccount(site.configuration))
+        return former
     }
 
     /// pgBackRest is asked whether it can read this server's files: it creates a stanza in a scratch directory.
@@ -92,7 +103,7 @@ struct SetupStep: Codable, Sendable {
         if let repository = localRepository, (repository + "/").hasPrefix(data + "/") {
             throw BastionError(.usage, "the repository cannot be inside the data directory")
         }
-        let scratch = try ScratchDirectory(in: "/tmp")
+        let scratch = try ScratchDirectory(in: TemporaryPlace.choose(among: TemporaryPlace.shared))
         defer { scratch.delete() }
         let directory = scratch.path + "/probe"
         try server.account.createDirectory(directory, mode: 0o700)
@@ -136,5 +147,18 @@ struct SetupStep: Codable, Sendable {
         try SiteFile(path: path, text: text).write(for: account)
         FileEntry(staged).delete()
         return note
+    }
+}
+
+extension PgBackRestConfiguration {
+    /// With what describes this node's server.
+    func completed(for server: LocalServer) -> PgBackRestConfiguration {
+        var wanted = self
+        wanted["pg1-path"] = Paths.absolute(server.input.dataDirectory)
+        wanted["pg1-port"] = "\(server.input.port)"
+        wanted["pg1-socket-path"] = server.input.socketDirectory
+        wanted["pg1-user"] = server.input.superuser
+        wanted["pg1-database"] = server.input.database
+        return wanted
     }
 }

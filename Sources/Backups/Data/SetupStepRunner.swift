@@ -12,6 +12,7 @@ import Operations
 package struct SetupStepRunner: Sendable {
     private struct Answer: Codable {
         var reply: SetupStep.Reply?
+        var key: BackupKey?
         var error: BastionError?
     }
 
@@ -23,10 +24,22 @@ package struct SetupStepRunner: Sendable {
     /// Of the other nodes.
     let destinations: [NodeName: String]
 
-    /// - Throws: An error that names the node.
     func perform(_ step: SetupStep) async throws(BastionError) -> SetupStep.Reply {
+        guard let reply = try await answer(to: step).reply else { throw BastionError(.invalidData, "on \(step.node): the answer is empty") }
+        return reply
+    }
+
+    func exchangeKey(_ step: SetupStep) async throws(BastionError) -> BackupKey? { try await answer(to: step).key }
+
+    private static func answer(to step: SetupStep, configurationPath: String) async throws(BastionError) -> Answer {
+        guard step.clusterName == nil else { return Answer(key: try step.exchangeKey(configurationPath: configurationPath)) }
+        return Answer(reply: try await step.perform(configurationPath: configurationPath))
+    }
+
+    /// - Throws: An error that names the node.
+    private func answer(to step: SetupStep) async throws(BastionError) -> Answer {
         do throws(BastionError) {
-            guard step.node != localNode else { return try await step.perform(configurationPath: configurationPath) }
+            guard step.node != localNode else { return try await Self.answer(to: step, configurationPath: configurationPath) }
             return try await performRemotely(step)
         } catch {
             var failure = error
@@ -35,9 +48,9 @@ package struct SetupStepRunner: Sendable {
         }
     }
 
-    private func performRemotely(_ step: SetupStep) async throws(BastionError) -> SetupStep.Reply {
+    private func performRemotely(_ step: SetupStep) async throws(BastionError) -> Answer {
         guard let destination = destinations[step.node] else { throw BastionError(.failed, "the node joined during the setup") }
-        let script = "echo \(SSHDestinations.startMarker); PATH=$PATH:/usr/local/bin; cd /; exec pgbastion \(Self.argument)"
+        let script = "\(SSHDestinations.announcement); PATH=$PATH:/usr/local/bin; cd /; exec pgbastion \(Self.argument)"
         let input = Array((Data(script.utf8).base64EncodedString() + "\n").utf8) + (try JSONText.encode(step)) + [0x0A]
         let outcome = try await ExternalTool(program: "ssh", timeout: PgBackRest.backupTimeout)
             .run(SSHDestinations.batchOptions + ["--", destination, SSHDestinations.scriptCommand], piping: input)
@@ -49,12 +62,12 @@ package struct SetupStepRunner: Sendable {
         }
         guard outcome.exitStatus == 0, let line = lines.dropFirst().last else {
             throw BastionError(
-                .failed, "the step did not finish", detail: outcome.errorLines.first,
+                .failed, "the step did not finish", detail: SSHDestinations.scriptErrors(in: outcome.errorLines).first,
                 hint: "every node needs this version of pgbastion; then run the setup again")
         }
         let answer = try JSONText.decode(Answer.self, from: Array(line.utf8))
-        guard let reply = answer.reply else { throw answer.error ?? BastionError(.invalidData, "the answer is empty") }
-        return reply
+        if let error = answer.error { throw error }
+        return answer
     }
 
     /// The other node's side: a line of JSON in, a line of JSON out.
@@ -62,7 +75,7 @@ package struct SetupStepRunner: Sendable {
         var answer = Answer()
         do throws(BastionError) {
             let step = try JSONText.decode(SetupStep.self, from: Array((readLine() ?? "").utf8))
-            answer.reply = try await step.perform(configurationPath: NodeConfiguration.defaultPath)
+            answer = try await Self.answer(to: step, configurationPath: NodeConfiguration.defaultPath)
         } catch {
             answer.error = error
         }

@@ -1,46 +1,54 @@
 import ClusterModel
 import Operations
+import PostgresControl
 
-/// What `pgbackrest info` lists for one database cluster, in the repository that `pgbackrest backup` writes to.
+/// The backups in one of pgBackRest's repositories, and which one it needs next.
 struct StoredBackups: Sendable {
     /// Limit: half a day short of a week, so that a daily schedule takes its full backup on the same weekday.
     private static let fullBackupSeconds: Double = 6.5 * 86_400
 
-    /// Oldest first.
+    /// The N of pgBackRest's `repoN` options.
+    let key: Int64
+    /// Those from which the present can be reached, oldest first.
     let backups: [DataBackup]
+    /// When the full backups began, oldest first. On any timeline: pgBackRest bases a differential backup on the last.
+    private let fullBackupTimes: [Int64]
 
-    /// - Throws: Unless the stanza was read and belongs to this cluster. `info` itself exits with 0 in any case.
-    package init(info: JSONValue, systemIdentifier: UInt64) throws(BastionError) {
-        let stanza = info.elements?.first
-        let repository = stanza?["repo"]?.elements?.first
-        let key = repository?["key"]
-        // Source: pgBackRest's status codes 0 (ok) and 2 (no valid backups).
-        guard let status = repository?["status"] ?? stanza?["status"], [0, 2].contains(status["code"]?.integer) else {
-            let reason = (repository ?? stanza)?["status"]?["message"]?.string?.prefix { !$0.isNewline }
-            throw BastionError(.unavailable, "could not read the stanza in pgBackRest's repository", detail: reason.map(String.init))
+    /// One for each repository, which fails unless its stanza was read and belongs to this cluster.
+    static func all(
+        info: JSONValue, systemIdentifier: UInt64, on path: RecoveryPath? = nil
+    ) throws(BastionError) -> [Result<StoredBackups, BastionError>] {
+        let repositories: [BackupStanza.Repository] = try BackupStanza(info: info, systemIdentifier: systemIdentifier).repositories
+        return repositories.map { repository in
+            let place: String = "the stanza in pgBackRest's " + (repositories.count > 1 ? "repo\(repository.key)" : "repository")
+            if let error = repository.error { return .failure(BastionError(.unavailable, "could not read \(place)", detail: error)) }
+            guard repository.isCurrent else {
+                return .failure(
+                    BastionError(
+                        .preconditionFailed, "\(place) belongs to another database cluster",
+                        hint: "after a major upgrade, run `pgbackrest stanza-upgrade`; otherwise use another repository"))
+            }
+            return .success(StoredBackups(repository, on: path))
         }
-        guard let database = stanza?["db"]?.elements?.last(where: { $0["repo-key"] == key }),
-            database["system-id"]?.description == "\(systemIdentifier)"
-        else {
-            throw BastionError(
-                .preconditionFailed, "the stanza in pgBackRest's repository belongs to another database cluster",
-                hint: "after a major upgrade, run `pgbackrest stanza-upgrade`; otherwise use another repository")
-        }
-        backups = (stanza?["backup"]?.elements ?? []).compactMap { entry in
-            guard entry["database"]?["id"] == database["id"], entry["database"]?["repo-key"] == key, let label = entry["label"]?.string,
-                let type = entry["type"]?.string.flatMap({ DataBackup.Kind(rawValue: $0) }),
-                let start = entry["timestamp"]?["start"]?.integer, (0..<1 << 40).contains(start)
-            else { return nil }
+    }
+
+    private init(_ repository: BackupStanza.Repository, on path: RecoveryPath?) {
+        key = repository.key
+        fullBackupTimes = repository.backups.filter { $0.type == DataBackup.Kind.full.rawValue }.map(\.startedAt)
+        backups = repository.backups.compactMap { backup in
+            guard path?.isReachable(from: backup) ?? true, let type = DataBackup.Kind(rawValue: backup.type) else { return nil }
             return DataBackup(
-                label: label, type: type, startedAt: WallTime(seconds: start).description,
-                databaseBytes: UInt64(clamping: entry["info"]?["size"]?.integer ?? 0), hasPageErrors: entry["error"]?.bool == true)
+                label: backup.label, type: type, startedAt: WallTime(seconds: backup.startedAt).description,
+                databaseBytes: backup.databaseBytes, hasPageErrors: backup.hasPageErrors)
         }
     }
 
     /// - Parameter now: Seconds since 1970.
     func dueType(now: Double) -> DataBackup.Kind {
-        let full = backups.last { $0.type == .full }.flatMap { WallTime.seconds(of: $0.startedAt) }
-        return full.map { now - $0 < Self.fullBackupSeconds } == true ? .diff : .full
+        // Safety: a retention counts full backups, so more of them would shorten that of a further repository with a slower schedule.
+        let longestGap: Double = zip(fullBackupTimes, fullBackupTimes.dropFirst()).map { Double($1 - $0) }.max() ?? 0
+        let period: Double = key > 1 && longestGap > 10 * 86_400 ? longestGap + 86_400 : Self.fullBackupSeconds
+        return fullBackupTimes.last.map { now - Double($0) < period } == true ? .diff : .full
     }
 
     /// One that started in the current period, which is counted from 1970 as for state backups.

@@ -53,12 +53,15 @@ package struct ArchiveStores: Sendable {
     package let configuration: NodeConfiguration?
     var lockWait: Duration?
     var passed: @Sendable (BackupStep) -> Void = { _ in }
+    /// A recovery kit's variables for rclone.
+    var credentials: [String: String] = [:]
 
     package var settings: NodeConfiguration.Backup { configuration?.backup ?? NodeConfiguration.Backup() }
 
     package func open(_ location: String) throws(BastionError) -> any ArchiveStore {
         switch try BackupLocation(parsing: location) {
-        case .remote(let remote): return RemoteStore(rclone: Rclone(remote: remote, configurationFile: settings.rcloneConfiguration))
+        case .remote(let remote):
+            return RemoteStore(rclone: Rclone(remote: remote, configurationFile: settings.rcloneConfiguration, credentials: credentials))
         case .directory(let path):
             var repository = BackupRepository(directory: path, reload: StateReloading.reload) { [passed] in passed(.repository($0)) }
             repository.requireMount = settings.requiresMount
@@ -69,8 +72,8 @@ package struct ArchiveStores: Sendable {
         }
     }
 
-    /// The location of `--dir`; without it, `backup.dir` and the off-site locations in `backup.copy_to`.
+    /// The location of `--dir`; without it, `backup.dir` and those of `backup.copy_to`.
     func searched(for location: String?) throws(BastionError) -> [any ArchiveStore] {
-        try (location.map { [$0] } ?? [settings.directory] + settings.copyTo.filter(BackupLocation.isRemote)).map(open)
+        try (location.map { [$0] } ?? [settings.directory] + settings.copyTo.filter { $0 != settings.directory }).map(open)
     }
 }

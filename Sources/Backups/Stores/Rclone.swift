@@ -15,11 +15,13 @@ struct Rclone: Sendable {
     private let tool: ExternalTool
     private let directory: String
 
-    package init(remote: BackupLocation.Remote, configurationFile: String?) {
+    /// - Parameter credentials: Variables that apply unless this process has them.
+    package init(remote: BackupLocation.Remote, configurationFile: String?, credentials: [String: String]) {
         self.remote = remote
         var defaults = Self.limits
         var explicit: [String: String] = [:]
         defaults["RCLONE_CONFIG"] = configurationFile
+        defaults.merge(credentials) { $1 }
         // systemd sets no HOME for a service that runs as root, and ~/.aws is found through it.
         defaults["HOME"] = Self.home
         let backend: String
@@ -27,7 +29,7 @@ struct Rclone: Sendable {
         case .configured(let name): backend = name
         case .s3:
             backend = ":s3"
-            defaults.merge(Self.s3Defaults(for: remote)) { $1 }
+            defaults.merge(Self.s3Defaults(for: remote) { ExternalTool.variable($0) ?? credentials[$0] }) { $1 }
         case .sftp(let user, let host, let port):
             backend = ":sftp"
             defaults.merge(Self.sftpDefaults) { $1 }
@@ -45,13 +47,13 @@ struct Rclone: Sendable {
 
     private static var home: String { UserAccount.current?.home ?? "/" }
 
-    private static func s3Defaults(for remote: BackupLocation.Remote) -> [String: String] {
+    private static func s3Defaults(for remote: BackupLocation.Remote, variable: (String) -> String?) -> [String: String] {
         let endpoint =
             remote.options["endpoint"]
-            ?? ["RCLONE_S3_ENDPOINT", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"].compactMap(ExternalTool.variable).first
+            ?? ["RCLONE_S3_ENDPOINT", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"].compactMap(variable).first
         let values: [String: String?] = [
             "RCLONE_S3_ENV_AUTH": "true", "RCLONE_S3_ENDPOINT": endpoint, "RCLONE_S3_PROVIDER": endpoint == nil ? "AWS" : "Other",
-            "RCLONE_S3_REGION": ExternalTool.variable("AWS_REGION") ?? ExternalTool.variable("AWS_DEFAULT_REGION"),
+            "RCLONE_S3_REGION": variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION"),
             // A mistyped bucket is an error, not a new bucket.
             "RCLONE_S3_NO_CHECK_BUCKET": "true",
         ]

@@ -9,11 +9,11 @@ import PostgresControl
 struct StagingDirectory: Sendable {
     package let path: String
 
-    static var parent: String { ExternalTool.variable("TMPDIR").flatMap { $0.hasPrefix("/") ? $0 : nil } ?? "/tmp" }
+    static var parent: String { TemporaryPlace.choose() }
 
-    package init() throws(BastionError) {
-        guard let path = FileEntry.makeTemporaryDirectory(prefix: "\(Self.parent)/pgbastion-backup-") else {
-            throw Self.failure("create a temporary directory in \"\(Self.parent)\"")
+    package init(parent: String = Self.parent) throws(BastionError) {
+        guard let path = FileEntry.makeTemporaryDirectory(prefix: "\(parent)/pgbastion-backup-") else {
+            throw Self.failure("create a temporary directory in \"\(parent)\"")
         }
         self.path = path
     }
