@@ -22,5 +22,6 @@ USER postgres
 # The first process of a container must take leave of those that lost their parent.
 ENTRYPOINT ["/usr/bin/tini", "--", "/usr/bin/pgbastion"]
 CMD ["serve"]
-STOPSIGNAL SIGTERM
+# As at a machine's shutdown: the daemon stops PostgreSQL cleanly. After SIGTERM it would be killed with the container.
+STOPSIGNAL SIGPWR
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD pgbastion health || exit 1

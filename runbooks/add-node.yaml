@@ -5,7 +5,8 @@ metadata:
   title: Add a node to the cluster
   guide: [ "#adding-a-node", "#additional-nodes" ]
   description: >-
-    Configure and start the new node first (`pgbastion config init --join`). Unless it has already joined by itself, it is added as a
+    Configure and start the new node first: `ssh MEMBER cat /etc/pgbastion/api-token | pgbastion config init --join MEMBER --token-file -`,
+    with `--kit FILE` if the cluster has a recovery kit. Unless the node has already joined by itself, it is added as a
     learner and becomes a voter once it has caught up. Its PostgreSQL is cloned if it cannot replicate as it is. On failure, a node
     that this run added is removed again.
   risk: disruptive

@@ -7,7 +7,7 @@ metadata:
   description: >-
     Run it with --ssh from any machine that reaches the nodes by their names. It installs the package, PostgreSQL and pgBackRest,
     starts the cluster, admits the application through TLS, schedules backups of data and cluster state, tests a restore, and saves a
-    context here. Repeat it after a failure or with more nodes: it keeps what exists.
+    context and the recovery kit here. Repeat it after a failure or with more nodes: it keeps what exists.
   risk: disruptive
   scope: offline
   estimated: 5m
@@ -18,6 +18,7 @@ parameters:
   - { name: clients, type: string, required: true, prompt: "Network from which it connects, such as 10.0.2.0/24" }
   - { name: repository, type: string, required: true, prompt: "For the data: shared directory, USER@HOST:/PATH or s3://BUCKET/PATH" }
   - { name: copy_to, type: string, required: true, prompt: Off-site location for the backups of the cluster state }
+  - { name: kit, type: string, prompt: "For the recovery kit, if not this machine: [USER@]HOST:PATH or a volume of the first node" }
   - { name: name, type: node, default: main, prompt: Name of the cluster and of its context }
   - { name: address, type: address, prompt: "Address of the first node, if it has several" }
   - { name: sha256, type: string, prompt: Expected SHA-256 of the package }
@@ -73,10 +74,17 @@ steps:
         - { path: raft.has_quorum, set: true }
         - { path: primary.accepting_writes, set: true }
     undo: none
+  - id: kit
+    title: The recovery kit leaves the cluster before anything is encrypted
+    skip_if: { any: [ { value: "${params.kit}", exists: true }, { path: raft.voters, gt: 1 } ] }
+    manual:
+      instructions: "On ${vars.first}: `pgbastion backup setup --repo ${params.repository} --kit HOST:PATH`."
+      remote: [ { run: machine.kit, with: { node: "${vars.first}", repo: "${params.repository}" } } ]
+    undo: none
   - id: archiving
     title: Set pgBackRest up while there is one node; the others copy its configuration
     run: backup.setup
-    with: { repo: "${params.repository}", no_drill: true }
+    with: { repo: "${params.repository}", kit: "${params.kit}", no_drill: true }
     skip_if: { path: raft.voters, gt: 1 }
     timeout: 1h
     undo: none
@@ -86,7 +94,9 @@ steps:
       - id: join
         when: { value: "${name}", not_equals: "${vars.first}" }
         manual:
-          instructions: "On ${name}: `pgbastion config init --join`, then `systemctl enable --now pgbastion`."
+          instructions: >-
+            On ${name}: `ssh ${vars.first} cat /etc/pgbastion/api-token | pgbastion config init --join ${vars.first} --token-file -`,
+            then `systemctl enable --now pgbastion`.
           remote:
             - { run: machine.join, with: { node: "${name}" } }
             - { run: machine.start, with: { node: "${name}", enable: true } }
@@ -122,7 +132,7 @@ steps:
   - { id: drill, run: backup.drill, with: { archive: latest, data: true }, timeout: 12h }
   - id: context
     manual:
-      instructions: "Here: `pgbastion context add`. Keep a copy of /etc/pgbackrest/pgbackrest.conf outside the cluster."
+      instructions: "Here: `pgbastion context add`, with an admin token from `pgbastion token create`."
       remote: [ { run: machine.context, with: { node: "${vars.first}" } } ]
     undo: none
 postconditions:

@@ -6,7 +6,8 @@ metadata:
   guide: "#graceful-switchover"
   description: >-
     One machine at a time, the replicas first. The primary then moves to a machine that is done, and its own machine follows. A command
-    that fails ends the run before that machine is rebooted. With --ssh, from a machine that is no node, the run does all of it.
+    that fails ends the run before that machine is rebooted. An update that makes a replica differ from the primary ends it before the
+    next one is touched. With --ssh, from a machine that is no node, the run does all of it.
   risk: disruptive
   estimated: 20m
 parameters:
@@ -21,6 +22,12 @@ preconditions:
   - { id: not-paused, check: not_paused, hint: "Run `pgbastion resume` first." }
   - { id: idle, check: no_operation_in_progress, recheck: false, hint: "See `pgbastion ops`." }
   - { id: spare-voter, check: raft.failures_tolerated, recheck: false, hint: "A reboot would lose the quorum. Add a node first." }
+  - id: spare-candidate
+    check: replicas.can_take_over
+    with: { min: 2 }
+    recheck: false
+    overridable: true
+    hint: "While a replica is updated, another one must be able to take over. See `pgbastion status`."
 steps:
   - id: replicas
     for_each:
@@ -58,6 +65,20 @@ steps:
           until: { all: [ { check: cluster.healthy }, { path: synchronous.degraded, equals: false } ] }
           timeout: 30m
           stable_for: 4s
+      - id: same-answers
+        assert:
+          that: { path: "nodes[name=${node.name}].assessment.difference", exists: false }
+          message: >-
+            ${node.name} now differs from the primary, and no failover chooses it: `pgbastion status` says why. The remaining replicas
+            were left alone. If a collation differs, continue with the runbook change-collation; otherwise with "Upgrading the
+            operating system" in the manual's page maintenance.md.
+      - id: candidate
+        title: It can take over
+        when:
+          all:
+            - { path: "nodes[name=${node.name}].role", equals: replica }
+            - { path: "nodes[name=${node.name}].tags.nofailover", equals: false }
+        wait: { until: { check: replica.can_take_over, with: { node: "${node.name}" } }, timeout: 2m, stable_for: 4s }
   - id: switch
     run: switchover
     with: { to: "${params.target}" }
@@ -95,4 +116,5 @@ steps:
       stable_for: 4s
 postconditions:
   - { id: healthy-after, check: cluster.healthy }
+  - { id: candidates-after, check: replicas.can_take_over, level: warn, hint: "See `pgbastion status`." }
   - { id: moved, that: { path: primary.name, not_equals: "${vars.old_primary}" } }

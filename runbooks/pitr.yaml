@@ -6,8 +6,8 @@ metadata:
   guide: "#scenario-3-point-in-time-recovery"
   description: >-
     Run it on the primary, or on the last primary if the cluster is down. It archives all WAL that the nodes still have, tries the
-    target while the cluster still serves, and restores it on this node. The other nodes are cloned again. Every node keeps its old
-    data for seven days. With --ssh, the run stops, resets and starts the nodes itself.
+    target while the cluster still serves, and restores it on this node. The other nodes are cloned again, and a backup follows.
+    Every node keeps its old data for seven days. With --ssh, the run stops, resets and starts the nodes itself.
   risk: destructive
   scope: offline
   estimated: 1h
@@ -17,6 +17,7 @@ parameters:
   - { name: drill, type: boolean, default: true, prompt: Try the target in a scratch directory before anything is stopped }
   - { name: query, type: string, default: SELECT true, prompt: "SQL for that trial; an error or false ends the run" }
   - { name: data_backup, type: string, prompt: "Base backup from before the target (default: the tool's choice)" }
+  - { name: target_timeline, type: string, prompt: "Timeline to follow (default: the one that was live at a time, otherwise the newest)" }
   - { name: identity, type: string, prompt: File with the age identity of encrypted state backups }
 vars:
   here: "${state.local.node}"
@@ -52,7 +53,12 @@ steps:
     when:
       all: [ { path: raft.leader, exists: true }, { path: primary.accepting_writes, equals: true }, { value: "${params.drill}", equals: true } ]
     run: backup.drill
-    with: { target: "${params.target}", query: "${params.query}", data_backup: "${params.data_backup}", identity: "${params.identity}" }
+    with:
+      target: "${params.target}"
+      target_timeline: "${params.target_timeline}"
+      query: "${params.query}"
+      data_backup: "${params.data_backup}"
+      identity: "${params.identity}"
     timeout: 2d
   - id: stop-others
     for_each: { in: { list: "${params.nodes}" }, as: name }
@@ -98,6 +104,7 @@ steps:
       identity: "${params.identity}"
       node: "${vars.here}"
       target: "${params.target}"
+      target_timeline: "${params.target_timeline}"
       data_backup: "${params.data_backup}"
     timeout: 2d
     undo: none
@@ -158,6 +165,15 @@ steps:
     wait:
       until: { path: "nodes[*]", none: { name: { in: "${params.nodes}" }, healthy: { equals: false } } }
       timeout: 2d
+  - id: back-up
+    title: Back up the recovered data
+    when: { path: backup.data_tool, exists: true }
+    run: backup.create
+    # A full backup could expire the one that another recovery needs.
+    with: { data: true, type: diff }
+    timeout: 2d
+    on_failure: continue
+    undo: none
 postconditions:
   - { id: one-primary, check: one_primary }
   - id: all-vote

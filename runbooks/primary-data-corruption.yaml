@@ -22,6 +22,11 @@ preconditions:
     message: "${params.target} is too far behind to be promoted"
     hint: "Choose another replica (`pgbastion lag`), or raise max_lag and accept the loss."
     overridable: true
+  - id: target-sound
+    check: replica.can_take_over
+    with: { node: "${params.target}" }
+    hint: "The old primary will be cloned from it. Choose another replica; `pgbastion status` lists the problems."
+    overridable: true
 steps:
   - id: pause
     run: pause

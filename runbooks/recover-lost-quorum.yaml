@@ -104,7 +104,9 @@ steps:
         manual:
           instructions: >-
             On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
-            configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
+            configure it first: `ssh ${vars.here} cat /etc/pgbastion/api-token | pgbastion config init --join ${vars.here} --token-file -`,
+            with `--kit FILE` if the cluster has a recovery kit.
+            Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
           remote:
             - { run: machine.stop, with: { node: "${node.name}" } }
             - { run: machine.reset, with: { node: "${node.name}", unless_member: true } }

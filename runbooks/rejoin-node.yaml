@@ -38,7 +38,9 @@ steps:
     manual:
       instructions: >-
         On ${params.node}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
-        configure it first (pgbastion config init --join). Then here: `pgbastion runbook resume ${run.id} --ack reset`.
+        configure it first: `ssh MEMBER cat /etc/pgbastion/api-token | pgbastion config init --join MEMBER --token-file -`,
+        with `--kit FILE` if the cluster has a recovery kit.
+        Then here: `pgbastion runbook resume ${run.id} --ack reset`.
       remote:
         - { run: machine.stop, with: { node: "${params.node}", address: "${params.address}" } }
         - { run: machine.reset, with: { node: "${params.node}", address: "${params.address}", unless_member: true } }

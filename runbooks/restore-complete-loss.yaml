@@ -14,6 +14,7 @@ parameters:
   - { name: backup, type: backup, default: latest, prompt: Backup to restore }
   - { name: nodes, type: nodes, required: true, prompt: Nodes that can be started now (add others later) }
   - { name: restore_data, type: boolean, default: false, prompt: No node has PostgreSQL data; restore it from its backup }
+  - { name: kit, type: string, prompt: "Path of the recovery kit on this node, if that is a new machine" }
 vars:
   here: "${state.local.node}"
 timeout: 2d
@@ -35,8 +36,8 @@ preconditions:
     recheck: false
     hint: "A member answers: with a quorum use the runbook rejoin-node, without one recover-lost-quorum."
   - id: archive-good
-    check: backup.exists
-    with: { archive: "${params.backup}" }
+    that: { any: [ { value: "${params.kit}", exists: true }, { check: backup.exists, with: { archive: "${params.backup}" } } ] }
+    message: "the backup was not found, or is not valid"
     recheck: false
     hint: "Choose another backup: `pgbastion backup list`."
   - id: same-database
@@ -47,7 +48,8 @@ preconditions:
     recheck: false
     hint: "Run this on a node that has this cluster's data. If no node has any, add `-p restore_data=true`."
 steps:
-  - { id: verify, run: backup.verify, with: { archive: [ "${params.backup}" ], level: full } }
+  # With a kit, the precondition backup-of-kit verifies the backup; the restore does so too before it changes anything.
+  - { id: verify, run: backup.verify, with: { archive: [ "${params.backup}" ], level: full }, when: { value: "${params.kit}", exists: false } }
   - id: approve
     confirm:
       type: "${vars.here}"
@@ -62,7 +64,7 @@ steps:
     undo: { run: machine.start, with: { node: "${vars.here}" } }
   - id: restore
     run: restore.bootstrap
-    with: { archive: "${params.backup}", node: "${vars.here}" }
+    with: { archive: "${params.backup}", node: "${vars.here}", kit: "${params.kit}" }
     timeout: 12h
     on_failure: rollback
   - id: stop-others
@@ -113,7 +115,9 @@ steps:
         manual:
           instructions: >-
             On ${node.name}: `systemctl stop pgbastion`, `pgbastion node reset`, `systemctl start pgbastion`. If it is a new machine,
-            configure it first (pgbastion config init --join). Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
+            configure it first: `ssh ${vars.here} cat /etc/pgbastion/api-token | pgbastion config init --join ${vars.here} --token-file -`,
+            with `--kit FILE` if the cluster has a recovery kit.
+            Then on ${vars.here}: `pgbastion runbook resume ${run.id} --ack reset`.
           remote:
             - { run: machine.stop, with: { node: "${node.name}" } }
             - { run: machine.reset, with: { node: "${node.name}", unless_member: true } }
@@ -154,7 +158,7 @@ steps:
     title: A restore on new machines has made a new API token and CA
     when: { value: "${run.local_node}", not_equals: here }
     manual:
-      instructions: "Here: `pgbastion context remove`, then `pgbastion context add` with a copy of the API token of ${vars.here}."
+      instructions: "Here: `pgbastion context remove`, then `pgbastion context add` with an admin token from `pgbastion token create`."
       remote: [ { run: machine.context, with: { node: "${vars.here}" } } ]
     undo: none
     on_failure: continue

@@ -61,9 +61,8 @@ steps:
     manual:
       instructions: >-
         Wait until `pgbastion status` shows the recovered LSN, and check the last commit time.
-        Then give the cluster an archive of its own, never that of a cluster that still
-        lives: `pgbastion pgconfig set archive_mode=on archive_command=… --override pgconfig.allowed`, `pgbastion node restart
-        ${params.node}`, and a first full backup. Without an archive: `pgbastion pgconfig set archive_mode=off`. Then acknowledge:
+        Then run `pgbastion pgconfig set archive_mode=off`. Never archive to the repository of a cluster that still lives:
+        after this run, `pgbastion backup setup --repo PLACE --kit HOST:PATH` gives this one its own. Then acknowledge:
         `pgbastion runbook resume ${run.id} --ack archive`.
       timeout: 6d
       simulate:

@@ -1,3 +1,4 @@
+import Backups
 import CLinux
 import ClusterModel
 import ConfigFiles
@@ -39,7 +40,7 @@ package struct MachineInspection {
         result.kind = configuration.kind
         inspectDirectories(configuration, &result)
         result.machine.unusableHooks = configuration.hooks.programs.filter { !Files.isExecutable($0.arguments[0]) }.map {
-            "hooks.\($0.key): \($0.arguments[0])"
+            "hooks.\($0.key): \(FreeText.shown(command: $0.arguments[0]))"
         }
         result.machine.otherManagers = OtherManagerCheck(configuration: configuration).refusal.map { [$0.message] } ?? []
         result.machine.crashes = CrashReports(configuration.node.stateDirectory).known
@@ -79,6 +80,7 @@ package struct MachineInspection {
         }
         guard let configuration else { return (nil, facts) }
         facts.values = configuration.settings.map { ConfigurationValue(key: $0.key, value: $0.value) }
+        facts.freeTextDigests = configuration.freeTextDigests
         facts.clusterWide = SharedConfiguration(configuration).values
         facts.hasToken = configuration.api.authToken != nil || configuration.api.authTokenFile != nil
         facts.tokenFile = configuration.api.authTokenFile
@@ -131,6 +133,8 @@ package struct MachineInspection {
         facts.maxAgeSeconds = configuration.backup.maxAge.inSeconds
         facts.drillMaxAgeSeconds = configuration.backup.drillMaxAge.inSeconds
         facts.dataMaxAgeSeconds = configuration.backup.dataMaxAge.inSeconds
+        facts.kitProblem = RecoveryKit.problem(
+            cluster: configuration.cluster.name, copyTo: configuration.backup.copyTo, configurationPath: path)
         facts.minRedundancy = configuration.backup.retention.minimumRedundancy
         return facts
     }

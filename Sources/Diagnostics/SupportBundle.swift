@@ -32,6 +32,9 @@ package struct SupportBundle: Sendable {
     private var missing: [(path: String, reason: String)] = []
     private var warnings: [String] = []
     private var secrets: [Secret] = []
+    private var freeText: BundleRedaction = BundleRedaction()
+    /// Values of the configuration that the bundle shows.
+    private var shownValues: [String] = []
     private var node: String?
 
     package init(
@@ -62,13 +65,13 @@ package struct SupportBundle: Sendable {
         await addBackups()
         let name = "pgbastion-support-\(node ?? "unknown")-\(now.compact)"
         let path = target(name)
-        let redactor = Redactor(secrets: secrets)
+        let redactor = Redactor(secrets: secrets, words: freeText.distinctiveWords(except: shownValues))
         if options.redacts {
             for index in members.indices { members[index].bytes = Self.redacted(members[index], by: redactor) }
             missing = missing.map { ($0.path, redactor.redact(text: $0.reason)) }
             warnings = warnings.map(redactor.redact(text:))
         } else {
-            warnings.append("the bundle holds the passwords and tokens of the configuration in clear text")
+            warnings.append("the bundle holds the passwords, tokens and commands of the configuration in clear text")
         }
         let files = members.sorted { $0.path < $1.path }
         let manifest = FileBundle.Member("manifest.json", manifest(files, now).bytes + [0x0A])
@@ -114,12 +117,13 @@ package struct SupportBundle: Sendable {
 
     // MARK: this machine
 
-    /// The file as it is but for its secrets, what is wrong with it, and every value in effect.
+    /// The file without secrets and free text, what is wrong with it, and every value in effect.
     private mutating func addConfiguration() {
         let path = "config/pgbastion.yaml"
         do throws(ConfigurationErrors) {
-            let clean = try ConfigurationRedaction.redact(path: configurationPath)
+            let clean = try ConfigurationRedaction.redact(path: configurationPath, for: .bundle)
             secrets += clean.secrets
+            freeText.note(clean.words)
             members.append(.init(path, options.redacts ? clean.bytes : Array((Files.text(of: configurationPath) ?? "").utf8)))
         } catch {
             let reason = error.bastionError
@@ -152,6 +156,7 @@ package struct SupportBundle: Sendable {
     /// What is secret here without standing in the configuration file; who may not read it cannot betray it either.
     private mutating func noteSecrets(_ configuration: NodeConfiguration) {
         node = configuration.node.name.rawValue
+        shownValues = configuration.settings.map(\.value)
         if let file = configuration.api.authTokenFile { noteToken(file) }
         secrets += MemberSecrets.load(for: configuration).accepted(with: configuration)
         guard let text = Files.text(of: configuration.node.stateDirectory + "/postgresql/secrets.json") else { return }
@@ -239,7 +244,8 @@ package struct SupportBundle: Sendable {
         return nil
     }
 
-    private mutating func add(_ question: Question, _ envelope: OperationEnvelope) throws(BastionError) {
+    private mutating func add(_ question: Question, _ answer: OperationEnvelope) throws(BastionError) {
+        let envelope: OperationEnvelope = options.redacts ? try OperationEnvelope(parsing: freeText.redact(answer.value).bytes) : answer
         let path = "cluster/\(question.operation)"
         members.append(.init(path + ".json", envelope.bytes))
         node = node ?? envelope.value["node"]?.string

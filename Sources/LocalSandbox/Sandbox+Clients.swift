@@ -1,4 +1,5 @@
 import ClusterModel
+import Operations
 import PostgresControl
 
 /// How clients reach a sandbox's PostgreSQL.
@@ -33,6 +34,14 @@ extension Sandbox {
         _ = try SimpleQuery.column(sql, on: adminConnection(primary))
     }
 
+    /// A sandbox is disposable, so the lack of data backups is no problem.
+    package func declareExternalDataBackups() async throws(BastionError) {
+        let input: String = #"{"settings":["\#(DataProtection.declaration)"]}"#
+        try await wait("the setting \(DataProtection.declaration)", seconds: 60) {
+            try await call("pgconfig.set", input, through: try await primary(), wait: .seconds(20)).ok
+        }
+    }
+
     /// What a person needs to know to use the sandbox.
     package var guide: String {
         let rows = layout.nodes.map { node in
@@ -48,6 +57,7 @@ extension Sandbox {
               psql "host=127.0.0.1 port=\(port) user=app password=app dbname=postgres"
               pgbastion status --config \(configuration)
               curl -s http://127.0.0.1:\(first.map { "\($0.apiPort)" } ?? "")/cluster/state
+              status page: http://127.0.0.1:\(first.map { "\($0.apiPort)" } ?? "")/ui/
               API token: \(layout.token)
             """
     }

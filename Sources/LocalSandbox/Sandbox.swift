@@ -42,7 +42,8 @@ package struct Sandbox: Sendable {
         let base: Int
         if let basePort { base = basePort } else { base = try SandboxPorts.free(nodes: nodes) }
         let layout = SandboxLayout(
-            directory: directory, count: nodes, basePort: base, binDirectory: binDirectory, token: "sandbox-token")
+            directory: directory, count: nodes, basePort: base, binDirectory: binDirectory,
+            token: String(UInt128.random(in: .min ... .max), radix: 16))
         for node in layout.nodes {
             for path in [layout.runDirectory(node), layout.stateDirectory(node)] { try DurableFiles.makeDirectories(path) }
             try DurableFiles.replace(layout.yaml(node, extra: extraConfiguration), at: layout.configuration(node))

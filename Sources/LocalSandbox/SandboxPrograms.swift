@@ -25,7 +25,8 @@ package struct SandboxPrograms: Sendable, Hashable {
         if let directory { return try checked(Paths.absolute(directory)) }
         let installed = SandboxPrograms.installed()
         if let version, let refusal = FoundingCheck.refusal(of: version) { throw refusal }
-        if let found = version.map({ wanted in installed.first { $0.version == wanted } }) ?? installed.first { return found.directory }
+        let wanted: ClosedRange<Int> = version.map { $0...$0 } ?? PostgresVersion.supported
+        if let found = installed.first(where: { wanted.contains($0.version) }) { return found.directory }
         let known = installed.map { "\($0.version) in \($0.directory)" }.joined(separator: ", ")
         throw BastionError(
             .invalidConfiguration, "the programs of PostgreSQL\(version.map { " \($0)" } ?? "") were not found",

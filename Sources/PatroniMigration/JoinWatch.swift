@@ -16,8 +16,7 @@ struct JoinWatch: Sendable {
     /// - Returns: Why waiting is useless; nil while it is not.
     mutating func observe(state: JSONValue?, members: [PeerHello]) -> String? {
         if state?.text(at: "paused.reason") == RollBack.pauseReason { return "the cluster is being rolled back" }
-        // Strangers are not told whether there is a leader.
-        let mayHaveLeader: Bool = members.contains { $0.isForStrangers || $0.properties[PeerHello.leaderProperty] == "yes" }
+        let mayHaveLeader: Bool = members.contains { $0.properties[PeerHello.leaderProperty] == "yes" }
         leaderless = mayHaveLeader ? 0 : leaderless + 1
         return leaderless < Self.leaderlessLimit ? nil : "no other node has a Raft leader"
     }

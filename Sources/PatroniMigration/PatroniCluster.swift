@@ -25,7 +25,7 @@ struct PatroniMember: Sendable {
     var isRunning: Bool { ["running", "streaming", "in archive recovery"].contains(state) }
 
     var mayBeSynchronous: Bool {
-        tags["nosync"]?.isOn != true && tags["nostream"]?.isOn != true && tags.text(at: "sync_priority") != "0"
+        tags["nosync"]?.isSetTag != true && tags["nostream"]?.isOn != true && tags.text(at: "sync_priority") != "0"
             && tags.text(at: "replicatefrom") == nil
     }
 }

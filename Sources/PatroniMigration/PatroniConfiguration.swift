@@ -111,6 +111,16 @@ extension JSONValue {
 
     var isOn: Bool { ["on", "true", "yes", "1"].contains(scalarText?.lowercased() ?? "") }
 
+    /// As a flag among the tags, except `nostream`. Patroni applies Python's `bool`, so any text but the empty one is true.
+    var isSetTag: Bool {
+        switch self {
+        case .bool(let flag): flag
+        case .string(let text): !text.isEmpty
+        case .number(let text): Double(text.filter { $0 != "_" }) != 0
+        case .null, .array, .object: false
+        }
+    }
+
     /// As a value of `synchronous_mode`.
     var isSynchronousMode: Bool { isOn || scalarText?.lowercased() == "quorum" }
 

@@ -113,6 +113,8 @@ struct PatroniKeyRules {
         case "certfile", "keyfile": return .carried(tls[0], tls[1])
         case "cafile" where requiresCertificates: return .carried(tls[0], tls[1], .text("api.tls_ca", key.text))
         case "verify_client" where requiresCertificates: return .kept("api.tls_ca")
+        case "verify_client" where key.text == "optional":
+            return .notNeeded("client certificates are no longer asked for; changes need the API token")
         case "authentication", "auth", "allowlist", "allowlist_include_members", "cafile", "verify_client":
             return .notNeeded("changes need the API token; Patroni's write endpoints do not exist")
         case "request_queue_size", "thread_pool_size", "server_tokens": return .notNeeded("it concerns Patroni's HTTP server")
@@ -129,7 +131,11 @@ struct PatroniKeyRules {
             let options: [String] = (key.value.elements ?? []).flatMap { option in
                 option.members?.map { "--\($0.name)=\($0.value.scalarText ?? "")" } ?? ["--\(option.scalarText ?? "")"]
             }
-            return options.isEmpty ? .notNeeded("it has no option") : .carried(.list("postgresql.initdb", options))
+            let allowed: [String] = options.filter(InitdbOption.isAllowed)
+            guard !allowed.isEmpty else { return .notNeeded("it applied when the cluster was created") }
+            let others: [String] = options.filter { !allowed.contains($0) }.map { String($0.prefix { $0 != "=" }) }
+            let remark: String? = others.isEmpty ? nil : "without \(others.joined(separator: ", ")), since the cluster exists"
+            return .carried(.list("postgresql.initdb", allowed), remark: remark)
         case "post_init", "post_bootstrap":
             guard key.path.last == "post_init" || source.local.text(at: "bootstrap.post_init") == nil else {
                 return .notNeeded("post_init counts")
@@ -143,8 +149,10 @@ struct PatroniKeyRules {
         guard key.path.count == 2, let text = key.value.scalarText else { return .unsupported("a tag must be a single value") }
         let name: String = key.path[1]
         switch name {
-        case "nofailover", "nosync", "noloadbalance", "clonefrom", "nostream":
-            return .carried(.plain("node.tags.\(name)", "\(key.value.isOn)"))
+        case "nofailover", "nosync", "noloadbalance", "clonefrom":
+            let remark: String? = key.value.isSetTag && !key.value.isOn ? "Patroni takes this value as true" : nil
+            return .carried(.plain("node.tags.\(name)", "\(key.value.isSetTag)"), remark: remark)
+        case "nostream": return .carried(.plain("node.tags.nostream", "\(key.value.isOn)"))
         case "failover_priority", "sync_priority": return .carried(.plain("node.tags.\(name)", Int(text).map { "\(max($0, 0))" } ?? text))
         case "replicatefrom": return .carried(.text("node.tags.replicatefrom", text))
         default: return .carried(.entry("node.tags.custom", name: name, value: key.value.bool.map { "\($0)" } ?? text))

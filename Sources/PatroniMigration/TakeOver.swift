@@ -116,7 +116,7 @@ struct TakeOver {
             try files.saveOriginals()
             try record.save(for: configuration)
             try await files.admitSuperuser()
-            if !site.isStandby, let password = source.replicationPassword { try files.keep(replicationPassword: password) }
+            if !site.isStandby { try files.keep(replicationPassword: source.replicationPassword) }
         }
         guard !site.isStandby else { return }
         try MembershipFiles(configuration: configuration).allowFirstBootstrap(configurationPath: site.recovery.configurationPath)

@@ -102,6 +102,7 @@ final class LiveWorld: RunWorld {
             if case .success(let data) = result { show(data: data, of: request) }
         } else {
             result = await remote(request)
+            if case .success(let data) = result { showWarnings(in: data, of: request) }
         }
         if case .success(let output) = result {
             executions.append(
@@ -134,7 +135,7 @@ final class LiveWorld: RunWorld {
             }
         }
         do throws(BastionError) {
-            let output = try await executor.perform(request, reports: SurvivorReports(directory: folder.path))
+            let output = try await executor.perform(request, reports: SurvivorReports(directory: folder.path), fencing: fencing)
             show(text: output["output"]?.string ?? "", of: request)
             return .success(output)
         } catch {
@@ -148,6 +149,13 @@ final class LiveWorld: RunWorld {
             // A daemon of another version may answer in a form that this program cannot format.
             show(text: data.plainText, of: request)
         }
+    }
+
+    /// A change prints nothing, unless it warns. Then it also says what is left to do.
+    private func showWarnings(in data: JSONValue, of request: StepRequest) {
+        let warnings: [String] = (data["warnings"]?.elements ?? []).map { "Warning: \($0.plainText)" }
+        let steps: [String] = (data["next"]?.elements ?? []).map { "next  \($0.plainText)" }
+        if !warnings.isEmpty { show(text: (warnings + steps).map { VisibleText.line($0) }.joined(separator: "\n"), of: request) }
     }
 
     private func show(text: String, of request: StepRequest) {

@@ -7,7 +7,7 @@ extension LocalExecutor {
     ///
     /// When an archive was drilled is in the replicated catalogue only.
     func backupStanding(now: String) async -> JSONValue? {
-        guard case .success(let list) = await run(OperationInvocation("backup.list"), node: nil) else { return nil }
+        guard case .success(let list) = await run(OperationInvocation("backup.list", ["local": .bool(true)]), node: nil) else { return nil }
         let good = (list["backups"]?.elements ?? []).filter { $0["status"]?.string == "good" }
         let newest = good.max { ($0["created_at"]?.string ?? "") < ($1["created_at"]?.string ?? "") }
         let createdAt = newest?["created_at"]?.string

@@ -18,9 +18,10 @@ package struct OfflineCommands: Sendable {
 
     package init(
         configurationPath: String, connect: @escaping @Sendable () throws(BastionError) -> any OperationInvoker,
-        note: @escaping @Sendable (String) -> Void
+        note: @escaping @Sendable (String) -> Void, warnOperator: (@Sendable (String) -> Void)? = nil
     ) {
         backups = BackupCommands(configurationPath: configurationPath, connect: connect, note: note)
+        backups.warnOperator = warnOperator
     }
 
     private var configurationPath: String { backups.configurationPath }
@@ -132,7 +133,9 @@ package struct OfflineCommands: Sendable {
             guard input.archive == nil else { throw BastionError(.usage, "restore --undo takes no backup") }
             return undo
         }
-        guard let archive = input.archive else { throw BastionError(.usage, "restore needs a backup: try `pgbastion backup list`") }
+        guard let archive = input.archive ?? input.kit.map({ _ in "latest" }) else {
+            throw BastionError(.usage, "restore needs a backup: try `pgbastion backup list`")
+        }
         let recovery = recovery
         if let directory = input.to {
             let plan = OperationResult(text: "\(archive) is unpacked into \(directory)")

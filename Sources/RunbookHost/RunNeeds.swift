@@ -25,7 +25,10 @@ struct RunNeeds {
         await note("api-token") { () async throws(BastionError) in try await checkTokens() }
         await note("access-rules") { () throws(BastionError) in try checkRules() }
         await note("backup-location") { () async throws(BastionError) in try await checkBackup() }
-        if let machines = access.machines(states: [state], assumedNode: assumedNode) {
+        await note("backup-of-kit") { () async throws(BastionError) in try await checkRestore() }
+        let machines: MachineExecutor? = access.machines(states: [state], assumedNode: assumedNode)
+        await note("recovery-kit") { () async throws(BastionError) in try await KitNeeds(calls: calls, machines: machines).check() }
+        if let machines {
             await note("context") { () throws(BastionError) in try checkContext(machines) }
             let remote: [OperationInvocation] = calls.filter { MachineOperations.contains($0.operation) && isKnown($0) }
             for (node, own) in Dictionary(grouping: remote, by: { $0.text("node") ?? "" }).sorted(by: { $0.key < $1.key }) {
@@ -95,6 +98,15 @@ struct RunNeeds {
         }
         guard access.local.runNode != nil, access.states.offline == nil, isKnown(backups[first]) else { return }
         try await access.local.rehearse(backups[first])
+    }
+
+    /// No check of a runbook can open a recovery kit. A restore cannot be rehearsed while the daemon runs.
+    private func checkRestore() async throws(BastionError) {
+        guard state.value(at: ["local", "daemon_running"]) != .bool(true),
+            let call = calls.first(where: { $0.operation == RecoveryOperations.restoreBootstrap.name }), isKnown(call),
+            call.text("kit") != nil
+        else { return }
+        try await access.local.rehearse(call)
     }
 
     private func checkContext(_ machines: MachineExecutor) throws(BastionError) {

@@ -5,6 +5,7 @@ import CommandLineInterface
 import Diagnostics
 import FoundationEssentials
 import Glibc
+import Host
 import RunbookHost
 
 /// Chooses daemon, guard, proxy or client, and maps the result to an exit status.
@@ -13,6 +14,7 @@ enum Main {
     static func main() async {
         signal(SIGPIPE, SIG_IGN)
         DaemonEntry.keepCapabilitiesPrivate()
+        PostgresVariables.removeFromEnvironment()
         let arguments = Array(CommandLine.arguments.dropFirst())
         if arguments.first == "guard" { ChildCommand.run { () throws(BastionError) in try GuardEntry.run(Array(arguments.dropFirst())) } }
         if arguments.first == "proxy" { ChildCommand.run { () throws(BastionError) in try ProxyEntry.run(Array(arguments.dropFirst())) } }

@@ -138,7 +138,7 @@ import Testing
         let redacted = try RedactedState(state)
         #expect(redacted.originalSHA256 == (try StateCodec.digest(of: state)))
         #expect(try StateArchive.state(redacted.bytes).postgresParameters?.values == ["work_mem": "8MB"])
-        #expect(redacted.removedSettings == ["app.jwt_secret": "!redacted", "archive_command": "PGPASSWORD=!redacted push %p"])
+        #expect(redacted.removedSettings == ["app.jwt_secret": "!redacted", "archive_command": "!redacted"])
         #expect(!String(decoding: redacted.bytes, as: UTF8.self).contains("HUSH"))
     }
 }

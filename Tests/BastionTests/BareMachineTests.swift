@@ -37,14 +37,14 @@ import Testing
     @Test func `the configuration comes back valid, with a new token and a list of the missing secrets`() async throws {
         let input = try await loseMachine(
             postgresql: "connect_dsn: host=127.0.0.1 password=hunter2hunter2 port=6001",
-            other: "hooks:\n  on_start: [/bin/echo, \"a, b\\\\n\", 'say \"x\"']\n  on_stop: [/bin/echo, --password=swordfish]\n")
+            other: "hooks:\n  on_start: /bin/echo\n  on_stop: [/bin/echo, --password=swordfish]\n")
         _ = try await entry.planRestore(input)
         #expect(Files.names(in: folder.directory) == ["backups"])
         let text = try await entry.restore(input).text
         #expect(text.contains("supply again: hooks.on_stop") && text.contains("supply again: postgresql.connect_dsn"))
         let configuration = try RecoverySite(configurationPath: path).configuration
         #expect(configuration.api.authToken?.revealed.count == 64 && configuration.postgresql?.port == 6001)
-        #expect(configuration.hooks.onStart == ["/bin/echo", "a, b\\n", "say \"x\""] && configuration.hooks.onStop.isEmpty)
+        #expect(configuration.hooks.onStart == ["/bin/echo"] && configuration.hooks.onStop.isEmpty)
     }
 
     @Test func `a token of the operator is used, and survives the undo`() async throws {

@@ -31,6 +31,7 @@ import Testing
                 repo1-cipher-pass=HUSH-new
                 repo1-retention-full=2
                 start-fast=y
+                lock-path=/dev/shm/pgbackrest
 
                 """)
         let existing = first.text.replacing("HUSH-new", with: "HUSH-old")
@@ -104,24 +105,30 @@ import Testing
         #expect(replaced.settings["restore_command"] == first.settings["restore_command"] && replaced.restarts.isEmpty)
     }
 
-    private func stored(code: Int = 0, backups: [(type: String, day: Int, database: Int)], identifier: UInt64 = .max) throws
+    private func stored(code: Int = 0, backups: [(type: String, day: Int, database: Int)], identifier: UInt64 = .max, key: Int = 1) throws
         -> StoredBackups
     {
         let entries = backups.map {
             #"{"label":"\#($0.day)","type":"\#($0.type)","timestamp":{"start":\#($0.day * 86_400)},"#
-                + #""database":{"id":\#($0.database),"repo-key":1}}"#
+                + #""database":{"id":\#($0.database),"repo-key":\#(key)}}"#
         }
         let text = """
-            [{"repo":[{"key":1,"status":{"code":\(code),"message":"why"}}],"backup":[\(entries.joined(separator: ","))],
-            "db":[{"id":1,"repo-key":1,"system-id":5},{"id":2,"repo-key":1,"system-id":\(UInt64.max)}]}]
+            [{"repo":[{"key":\(key),"status":{"code":\(code),"message":"why"}}],"backup":[\(entries.joined(separator: ","))],
+            "db":[{"id":1,"repo-key":\(key),"system-id":5},{"id":2,"repo-key":\(key),"system-id":\(UInt64.max)}]}]
             """
-        return try StoredBackups(info: try JSONParser.parse(Array(text.utf8)), systemIdentifier: identifier)
+        return try StoredBackups.all(info: try JSONParser.parse(Array(text.utf8)), systemIdentifier: identifier)[0].get()
     }
 
     @Test func `only backups of this cluster in a readable repository are evidence`() throws {
         #expect(try stored(backups: [("full", 1, 1), ("full", 2, 2)]).backups.map(\.label) == ["2"])
         #expect(throws: BastionError.self) { try stored(backups: [], identifier: 5) }
         for code in [1, 3, 99] { #expect(#expect(throws: BastionError.self) { try stored(code: code, backups: []) }?.detail == "why") }
+    }
+
+    @Test func `a further repository keeps the interval of its monthly full backups`() throws {
+        let monthly = try stored(backups: [("full", 0, 2), ("full", 31, 2), ("full", 59, 2)], key: 2)
+        #expect([66, 90, 91].map { monthly.dueType(now: $0 * 86_400) } == [.diff, .diff, .full])
+        #expect(try stored(backups: [("full", 0, 2), ("full", 7, 2)], key: 2).dueType(now: 14 * 86_400) == .full)
     }
 
     @Test func `a daily schedule takes a full backup every seventh day`() throws {

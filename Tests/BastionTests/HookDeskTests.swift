@@ -49,17 +49,25 @@ import Waiting
         #expect(log.events.withLock { $0.count } == 5, "what is not configured does nothing")
     }
 
+    @Test func `the log has none of the arguments that a program echoes`() throws {
+        let log = Log()
+        let desk = try desk(log) { $0.onStop = ["/bin/echo", "-kHUSH1", "https://example.org/HUSH2"] }
+        desk.run(HookCall(.onStop, .primary))
+        #expect(Eventually.holdsBlocking { log.has("hook.ended") })
+        #expect(log.lines == ["!redacted !redacted on_stop primary prod"])
+    }
+
     @Test func `what still runs at the next change is ended with all that it started, and what takes too long as well`() throws {
         let log = Log()
         let desk = try desk(log) {
-            $0.onStop = shell("echo begun; sleep 60")
-            $0.onRoleChange = shell("echo second; sleep 60")
+            $0.onStop = shell("echo 1st; sleep 60")
+            $0.onRoleChange = shell("echo 2nd; sleep 60")
             $0.timeLimit = .seconds(1)
         }
         desk.run(HookCall(.onStop, .primary))
-        #expect(Eventually.holdsBlocking { log.lines == ["begun"] })
+        #expect(Eventually.holdsBlocking { log.lines == ["1st"] })
         desk.run(HookCall(.onRoleChange, .replica))
-        #expect(Eventually.holdsBlocking { log.lines == ["begun", "second"] })
+        #expect(Eventually.holdsBlocking { log.lines == ["1st", "2nd"] })
         #expect(Eventually.holdsBlocking { log.events.withLock { $0.count { $0.name == "hook.stopped" } } == 2 })
         let reasons = log.events.withLock { $0.filter { $0.name == "hook.stopped" }.map(\.message) }
         #expect(reasons[0].contains("on_role_change came next") && reasons[1].contains("longer than 1s"))
@@ -102,10 +110,10 @@ import Waiting
 
     @Test func `a daemon that ends lets a program tell of it`() async throws {
         let log = Log()
-        let desk = try desk(log) { $0.onStop = shell("sleep 0.3; echo told") }
+        let desk = try desk(log) { $0.onStop = shell("sleep 0.3; echo $((6 * 7))") }
         desk.run(HookCall(.onStop, .replica))
         await desk.stop()
-        #expect(log.lines == ["told"])
+        #expect(log.lines == ["42"])
     }
 
     @Test func `only so much of its output is kept`() throws {

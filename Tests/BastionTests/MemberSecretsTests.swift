@@ -3,6 +3,7 @@ import ClusterModel
 import ConfigFiles
 import FailoverCore
 import NodeCore
+import RaftIO
 import Synchronization
 import Testing
 
@@ -24,27 +25,40 @@ import Testing
         secrets.accepted(with: configuration).map(\.revealed)
     }
 
-    @Test func `the first token stays valid between members however often one node's token changes`() throws {
-        var secrets: MemberSecrets = MemberSecrets()
-        secrets.update(from: try configuration(token: "first"), state: nil)
-        #expect(accepted(secrets, try configuration(token: "second")) == ["second", "first"])
-        for token in ["second", "third", "fourth"] { secrets.update(from: try configuration(token: token), state: nil) }
-        #expect(accepted(secrets, try configuration(token: "fourth")) == ["fourth", "third", "first"])
+    private let authority: ClusterAuthority = ClusterAuthority(certificate: "certificate", key: Secret("key"))
+
+    @Test func `an upgraded node keeps the token as a cluster secret only until all have the generated one`() throws {
+        let own: NodeConfiguration = try configuration(token: "token")
+        var (secrets, other): (MemberSecrets, MemberSecrets) = (MemberSecrets(), MemberSecrets.founding(own))
+        #expect(accepted(secrets, own) == ["token"] && !accepted(other, own).contains("token"))
+        secrets.update(from: own, state: nil, authority: authority)
+        other.update(from: own, state: nil, authority: authority)
+        let generated: String = try #require(other.rotated.first).revealed
+        #expect(accepted(secrets, own) == ["token", generated])
+        #expect(accepted(secrets.withoutFormer(in: own, awaitsNodes: true), own) == [generated])
+        #expect(other.withoutFormer(in: own, awaitsNodes: true) == other)
+        for var reduced in [secrets.withoutFormer(in: own), other.withoutFormer(in: own)] {
+            reduced.update(from: own, state: nil, authority: authority)
+            #expect(accepted(reduced, own) == [generated])
+        }
     }
 
-    @Test func `with a secret file only the configured secrets count`() throws {
+    @Test func `with a secret file only the configured secrets count, and the token admits no node`() throws {
         var secrets: MemberSecrets = MemberSecrets()
-        secrets.update(from: try configuration(token: "old"), state: nil)
-        #expect(accepted(secrets, try configuration(token: "new", secret: "new", previous: "old")) == ["new", "old"])
-        #expect(accepted(secrets, try configuration(token: "new", secret: "new")) == ["new"])
+        let own: NodeConfiguration = try configuration(token: "token", secret: "new", previous: "old")
+        secrets.update(from: own, state: nil, authority: authority)
+        #expect(accepted(secrets, own) == ["new", "old"])
+        #expect(secrets.keys(with: own) == MemberKeys(secrets: [Secret("new"), Secret("old")]))
     }
 
-    @Test func `a retired token is refused, and a new one admits joining nodes`() throws {
+    @Test func `a retired token admits no node, and its replacement holds until the configuration has another`() throws {
         var secrets: MemberSecrets = MemberSecrets()
-        (secrets.rotated, secrets.retired) = ([Secret("rotated")], [MemberSecrets.digest(of: Secret("old"))])
-        secrets.update(from: try configuration(token: "old"), state: nil)
-        #expect(accepted(secrets, try configuration(token: "old")) == ["rotated"])
-        #expect(accepted(secrets, try configuration(token: "new")) == ["rotated", "new"])
+        let (old, rotated): (NodeConfiguration, Secret) = (try configuration(token: "old"), Secret("rotated"))
+        (secrets.rotated, secrets.retired) = ([rotated], [MemberSecrets.digest(of: Secret("old"))])
+        #expect(secrets.keys(with: old) == MemberKeys(secrets: [rotated], handed: rotated))
+        secrets.replace(configured: Secret("old"), by: Secret("new"))
+        #expect(secrets.keys(with: old) == MemberKeys(secrets: [rotated], token: Secret("new"), handed: rotated))
+        #expect(secrets.apiToken(in: try configuration(token: "typed")) == Secret("typed"))
     }
 
     @Test func `refusals are counted in bounded memory, and logged once in a while`() throws {
@@ -54,17 +68,20 @@ import Testing
         for number in Array(0..<600) + [599] {
             let user: String = "\(number)" + String(repeating: "x", count: 1000)
             log.note(
-                AccessRefusal(address: "10.0.9.50", user: user, database: "d", server: server, reason: "no", isEnforced: true), count: 2)
+                AccessRefusal(address: "10.0.9.50", user: user, database: "d", server: server, reason: "no"), count: 2)
         }
         #expect(log.counts.count == RefusalLog.maximumEntries && log.counts.first?.count == 4 && log.counts.first?.user.utf8.count == 63)
         #expect(lines.withLock { $0 } == 1)
     }
 
-    @Test func `an archive keeps the access rules without their passwords`() throws {
+    @Test func `only an encrypted archive keeps the passwords of access rules`() throws {
         var state: ClusterState = ClusterState()
         let plain: String = "host all all 10.0.0.0/8 password\nhost all all all ldap ldapbindpasswd="
         state.accessRules = AccessRulesRecord(
             text: AccessText(hba: plain + "hunter2\n", ident: nil), version: 1, updatedAt: 0, updatedBy: "me")
         #expect(try RedactedState(state).state.accessRules?.text?.hba == plain + "!redacted\n")
+        let whole: RedactedState = try RedactedState(state, keepsFreeText: true)
+        #expect(whole.state.accessRules?.text?.hba == plain + "hunter2\n")
+        #expect(try RedactedState.withoutRulePasswords(whole.bytes) == RedactedState(state).bytes)
     }
 }

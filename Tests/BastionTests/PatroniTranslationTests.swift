@@ -99,6 +99,17 @@ final class PatroniFolder {
         #expect(configuration.node.tags.nofailover == true && configuration.node.tags.custom == ["dc": "east"])
     }
 
+    @Test func `a tag is true if Patroni takes it as true`() throws {
+        let (_, configuration) = try translate(more: "tags: {nofailover: y, nosync: 'false', noloadbalance: 0, nostream: y}", dynamic: "{}")
+        let tags = configuration.node.tags
+        #expect(tags.nofailover == true && tags.nosync == true && tags.noloadbalance != true && tags.nostream != true)
+    }
+
+    @Test func `an option of initdb that pgbastion lacks is no obstacle`() throws {
+        let (translation, configuration) = try translate(more: "bootstrap: {initdb: [{waldir: /wal}, data-checksums]}", dynamic: "{}")
+        #expect(unsupported(translation) == [] && configuration.postgresql?.initdbOptions == ["--data-checksums"])
+    }
+
     @Test func `every setting keeps the value that the server has`() throws {
         try folder.write("max_slot_wal_keep_size = 50GB\n", to: "data/postgresql.base.conf")
         try folder.write(

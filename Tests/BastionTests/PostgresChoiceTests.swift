@@ -15,8 +15,9 @@ import Testing
         let version = try #require(newest.split(separator: "/").compactMap { Int($0) }.first)
         #expect(try SandboxPrograms(version: version).find() == newest)
         #expect(try SandboxPrograms(directory: newest + "/").find() == newest)
-        let absent = #expect(throws: BastionError.self) { try SandboxPrograms(version: 99).find() }
-        #expect(absent?.detail?.contains("\(version) in \(newest)") == true && absent?.hint?.contains("postgresql-99") == true)
+        let missing: Int = try #require(PostgresVersion.supported.first { !Files.isExecutable("/usr/lib/postgresql/\($0)/bin/postgres") })
+        let absent = #expect(throws: BastionError.self) { try SandboxPrograms(version: missing).find() }
+        #expect(absent?.detail?.contains("\(version) in \(newest)") == true && absent?.hint?.contains("postgresql-\(missing)") == true)
         let empty = #expect(throws: BastionError.self) { try SandboxPrograms(directory: "/nonexistent").find() }
         #expect(empty?.message.contains("lacks postgres, initdb") == true)
         let old = #expect(throws: BastionError.self) { try SandboxPrograms(version: 13).find() }
@@ -24,7 +25,7 @@ import Testing
     }
 
     @Test func `no new cluster begins with a PostgreSQL that is not supported, and one that is there goes on`() async throws {
-        #expect(FoundingCheck.refusal(of: 14) == nil)
+        #expect((13...20).filter { FoundingCheck.refusal(of: $0) != nil } == [13, 20])
         let directory = "/tmp/pgbastion-test-\(getpid())-founding"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { Files.removeTree(directory) }
@@ -41,11 +42,21 @@ import Testing
             try await FoundingCheck.requireSupported(configuration)
         }
         let refusal = await #expect(throws: BastionError.self) { try await check() }
-        #expect(refusal?.code == .invalidConfiguration && refusal?.hint?.contains("14 to 18") == true)
+        #expect(refusal?.code == .invalidConfiguration && refusal?.hint?.contains("14 to 19") == true)
         try await check("\nstandby_cluster: {host: 127.0.0.2, port: 5432}")
         try await check(restoring: CopyMethod(name: "pgbackrest", command: []))
         #expect(mkdir(directory + "/data", 0o700) == 0)
         try Data("13\n".utf8).write(to: URL(filePath: directory + "/data/PG_VERSION"))
         try await check()
+        try Data("#!/bin/sh\necho 'postgres (PostgreSQL) 20.1'\n".utf8).write(to: URL(filePath: program))
+        let newer = await #expect(throws: BastionError.self) { try await check() }
+        #expect(newer?.detail?.contains("newer") == true)
+    }
+
+    @Test func `the package recommends the supported versions`() throws {
+        let root: String = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let control: String = try #require(Files.text(of: root + "/packaging/debian/control"))
+        let names: [String] = PostgresVersion.supported.reversed().map { "postgresql-\($0)" }
+        #expect(control.contains("Recommends: postgresql | \(names.joined(separator: " | "))\n"))
     }
 }

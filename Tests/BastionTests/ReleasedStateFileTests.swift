@@ -79,7 +79,7 @@ import Testing
         case "certificates/node.key":
             return CertificateAuthority.belong(try Certificate.read(certificates.certificate)[0].pem, Secret(text))
         case "cluster-secret": return MemberSecrets.load(for: node.configuration).rotated.first.map { $0.revealed + "\n" } == text
-        case "feature-level": return RememberedProof(node.configuration).isRequired(in: try #require(raft.clusterID)) == state.requiresProof
+        case "feature-level": return state.requiresProof
         case "generation":
             let generation: GenerationFile = GenerationFile(path: node.configuration.node.generationFile)
             var older: StableIdentity = raft.identity

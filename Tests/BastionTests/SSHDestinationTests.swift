@@ -17,4 +17,11 @@ import Testing
         #expect(throws: BastionError.self) { try SSHDestinations(hosts: [host]) }
         #expect(throws: BastionError.self) { try SSHDestinations(hosts: []).destination(node: "node2", host: "-\(host)") }
     }
+
+    @Test func `a banner is not taken for the error of a script`() {
+        let marker: String = SSHDestinations.startMarker
+        #expect(SSHDestinations.scriptErrors(in: ["Authorized use only", marker, "no space"]) == ["no space"])
+        #expect(SSHDestinations.scriptErrors(in: ["Authorized use only" + marker]).isEmpty)
+        #expect(SSHDestinations.scriptErrors(in: ["Permission denied"]) == ["Permission denied"])
+    }
 }

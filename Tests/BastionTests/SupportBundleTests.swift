@@ -86,13 +86,29 @@ import Testing
             #expect(holders.isEmpty == redacts, "\(secret) is in \(holders)")
         }
         if redacts {
-            #expect(files["config/pgbastion.yaml"]?.contains("# a comment stays") == true)
+            #expect(files["config/pgbastion.yaml"]?.contains("a comment") == false)
+            #expect(files["config/effective.txt"]?.contains("hooks.on_stop: [/bin/true, !redacted]") == true)
             for (name, text) in files where name.hasSuffix(".json") {
                 #expect(throws: Never.self, "\(name)") { try JSONParser.parse(Array(text.utf8)) }
             }
         } else {
             #expect(answer.warnings.contains { $0.contains("in clear text") })
         }
+    }
+
+    @Test func `answers lose commands and custom settings by their structure, and logs are searched for them`() {
+        var redaction = BundleRedaction()
+        let answer: JSONValue = [
+            "parameters": ["archive_command": "openssl enc -k HUSH-1", "app.signing": "HUSH-2", "work_mem": "8MB"],
+            "differences": .array([
+                ["setting": "restore_command", "wanted": "get HUSH-3", "actual": .null],
+                ["key": "hooks.on_stop", "values": .array([["node": "node1", "value": "[/bin/tell, HUSH-4]"]])],
+            ]),
+        ]
+        let clean = redaction.redact(answer)
+        #expect(!clean.description.contains("HUSH") && clean.description.contains("node1"))
+        #expect(clean["parameters"]?["archive_command"] == "openssl !redacted" && clean["parameters"]?["work_mem"] == "8MB")
+        #expect(Set(redaction.distinctiveWords(except: [])).isSuperset(of: ["HUSH-1", "HUSH-2", "HUSH-3"]))
     }
 
     @Test func `a configuration file that is no YAML is left out, and the rest is there`() async throws {
@@ -137,7 +153,7 @@ private struct Talker: OperationInvoker {
 }
 
 private final class Site: Sendable {
-    static let secrets = ["TOPSECRET-token-77", "hunter22-database", "generated-00ff11ee", "file-token-4711"]
+    static let secrets = ["TOPSECRET-token-77", "hunter22-database", "generated-00ff11ee", "file-token-4711", "hookKey7Qp"]
     let directory: String
 
     init() {
@@ -152,7 +168,8 @@ private final class Site: Sendable {
         try DurableFiles.replace(Self.secrets[3] + "\n", at: directory + "/token")
         try DurableFiles.replace(
             """
-            # a comment stays, \(Self.secrets[2]) and \(Self.secrets[3]) leave
+            # a comment with \(Self.secrets[2]) and \(Self.secrets[3])
+            hooks: {on_stop: [/bin/true, -p\(Self.secrets[4])]}
             node:
               name: node1
               address: 127.0.0.1

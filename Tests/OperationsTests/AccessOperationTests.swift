@@ -42,7 +42,7 @@ import Testing
         #expect(await accepting.submissions.map(\.request) == [expected])
     }
 
-    @Test(arguments: ["hba.set", "hba.unset", "hba.enforce", "secrets.rotate"])
+    @Test(arguments: ["hba.set", "hba.unset", "secrets.rotate"])
     func `only an administrator changes who gets in`(name: String) {
         #expect(Catalogue.operation(named: name)?.definition.requiredRole() == .admin)
     }

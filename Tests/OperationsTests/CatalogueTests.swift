@@ -30,14 +30,14 @@ import Testing
                 "status-history", "raft.status",
                 "raft.transfer", "raft.snapshot",
                 "op.list", "op.show", "op.wait", "op.cancel", "topology", "explain", "events", "logs", "metrics", "replication.slots",
-                "slot.drop", "connections", "raft.digest", "raft.log", "postgres.checkpoint", "archive.repair", "standby.promote",
+                "slot.drop", "connections", "raft.digest", "raft.log", "postgres.checkpoint", "archive.repair", "verify", "standby.promote",
                 "standby.demote",
                 "postgres.upgrade", "postgres.upgrade-status", "postgres.upgrade-rollback", "postgres.upgrade-finalize", "pgconfig.get",
                 "pgconfig.set",
                 "pgconfig.unset", "pgconfig.diff", "pgconfig.pending-restart", "state.export", "audit.list", "audit.verify",
                 "vip.status", "vip.reassert", "upgrade-check", "upgrade.finalize", "doctor", "config.diff", "config.reload", "token.create",
                 "token.list", "token.rotate", "token.revoke",
-                "hba.show", "hba.diff", "hba.test", "hba.set", "hba.unset", "hba.refusals", "hba.enforce", "secrets.rotate",
+                "hba.show", "hba.diff", "hba.test", "hba.set", "hba.unset", "hba.refusals", "secrets.rotate",
             ])
     }
 

@@ -39,6 +39,27 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `PX15 a switchover that was undone says what became of the sessions`(hasStopped: Bool) async throws {
+        let gateway = RecordedGateway(
+            ExampleCluster.healthy,
+            behaviour: { _, view throws(BastionError) in
+                var operation = OperationView(id: "op-9", kind: "switchover", phase: hasStopped ? "undo" : "hold", startedAt: "x")
+                operation.phases = (hasStopped ? ["hold", "stop", "undo"] : ["hold"]).map { .init(name: $0, detail: "", elapsedSeconds: 1) }
+                operation.result = .undone
+                view.recentOperations = [operation]
+                return ClusterReply(operationID: "op-9", summary: "")
+            },
+            nodeBehaviour: { node, _, _ throws(BastionError) in
+                var tally = SessionTally()
+                if hasStopped, node.rawValue == "node1" { (tally.moved, tally.ended) = (285, ["it listens on a channel": 715]) }
+                return .sessionTally(tally)
+            })
+        let detail = try #require(try await run("switchover", "{}", on: gateway, wait: .seconds(5)).error?.detail)
+        #expect(detail.contains("shut down") == hasStopped)
+        #expect(detail.contains("sessions: 285 moved to a new server process, 715 ended") == hasStopped)
+    }
+
     @Test(arguments: [
         ("switchover", #"{"to":"node2"}"#, "node3", 7), ("switchover", #"{"to":"node2"}"#, "node2", 0), ("switchover", "{}", "node1", 7),
         ("switchover", "{}", "node3", 0), ("failover", #"{"to":"node2"}"#, "node3", 7), ("failover", "{}", "node1", 0),

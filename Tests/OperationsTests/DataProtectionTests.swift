@@ -39,24 +39,60 @@ import Testing
     }
 
     @Test func `no backup, an unreadable repository and another tool are told apart`() throws {
+        let problem = "PROBLEM: the table data has no restorable backup: "
         let unreadable = DataBackupFacts(error: "[HostConnectError]")
         let cases: [(view: ClusterView, line: String, failed: [String])] = [
             (DiagnosisFixture.view, "last data backup 3h ago (20260217-010000F)", []),
             (try view({ $0.dataBackup = unreadable }, nodes: 0..<1), "last data backup 3h ago", ["backup.data_readable"]),
             (try view { $0.dataBackup = unreadable }, "last data backup unknown", ["backup.data_readable"]),
+            (try view({ $0.dataBackup = DataBackupFacts() }, nodes: 1..<2), "last data backup 3h ago", ["backup.data_readable"]),
+            (try view { $0.dataBackup?.emptyRepositories = [2] }, "repo2 has no backup of this cluster", ["backup.data_fresh"]),
             (try view { $0.dataBackup = nil }, "last data backup unknown", []),
-            (try view { $0.dataBackup = DataBackupFacts() }, "no data backup: pgBackRest has none", ["backup.data_fresh"]),
             (
-                try view { $0 = ArchiveFacts(isEnabled: false) }, "no data backup is known, and WAL is not archived",
-                ["backup.data_archived"]
+                try view { $0.dataBackup = DataBackupFacts() }, problem + "pgBackRest has none",
+                ["backup.data_archived", "backup.data_fresh"]
             ),
-            (try view { $0 = ArchiveFacts(isEnabled: true) }, "data backups are not monitored", []),
+            (try view { $0 = ArchiveFacts(isEnabled: false) }, problem + "WAL is not archived", ["backup.data_archived"]),
+            (try view { $0.isEnabled = false }, problem + "WAL is not archived", ["backup.data_archived"]),
+            (try view { $0 = ArchiveFacts(isEnabled: true) }, problem + "none is known", ["backup.data_archived"]),
         ]
         for (view, line, failed) in cases {
             let status = StatusOutput(view)
             #expect(status.text.contains("\n" + line) && status.findings.isEmpty, "\(status.text)")
             #expect(failedChecks(view) == failed, "\(line)")
         }
+    }
+
+    private func declaring(_ value: String, in view: ClusterView) -> ClusterView {
+        var view = view
+        view.postgresParameters = PostgresParametersView(values: ["cluster.data_backups": value], version: 1, updatedAt: "", updatedBy: "")
+        return view
+    }
+
+    @Test func `a missing data backup names both remedies, and leaves the cluster healthy`() async throws {
+        let view = try view { $0 = ArchiveFacts(isEnabled: false) }
+        let status = StatusOutput(view)
+        #expect(status.text.contains("`pgbastion backup setup`") && status.text.contains("pgconfig set cluster.data_backups=external"))
+        #expect(status.cluster.healthy)
+        #expect(try await run("status", #"{"exit_code":true}"#, on: RecordedGateway(view)).exitStatus == 0)
+        #expect(DiagnosisCheck.all.first { $0.id == "backup.data_archived" }?.severity == .error)
+    }
+
+    @Test(arguments: [false, true]) func `only the declaration or an upstream cluster excuses a missing data backup`(archives: Bool) throws
+    {
+        let view = try view { $0 = ArchiveFacts(isEnabled: archives) }
+        var standby = view
+        standby.standby = StandbyView(upstream: StandbyUpstream(host: "old", port: 5432, slot: nil), source: view.node)
+        for excused in [declaring("external", in: view), standby] {
+            #expect(!StatusOutput(excused).text.contains("PROBLEM") && failedChecks(excused).isEmpty)
+        }
+        #expect(failedChecks(declaring("externl", in: view)) == ["backup.data_archived"])
+    }
+
+    @Test func `the declaration does not hide what pgBackRest reports`() throws {
+        let empty = declaring("external", in: try view { $0.dataBackup = DataBackupFacts() })
+        #expect(StatusOutput(empty).text.contains("\nno data backup: pgBackRest has none") && failedChecks(empty) == ["backup.data_fresh"])
+        #expect(StatusOutput(declaring("external", in: DiagnosisFixture.view)).text.contains("\nlast data backup 3h ago"))
     }
 
     @Test func `nothing is claimed about nodes of an older version`() {

@@ -144,10 +144,6 @@ extension BrokenFact {
         },
         .facts("postgres.dsn") { $0.postgres?.connection = .unreachable("connection refused") },
         .facts("postgres.hba") { $0.postgres?.connection = .refused(state: "28000", message: "no pg_hba.conf entry for host") },
-        .facts("security.hba_exposed") {
-            $0.access?.isEnforced = false
-            $0.access?.passwordlessRules = ["pg_hba.conf:9: host all all 10.0.1.0/24 trust"]
-        },
         .facts("security.hba_loaded") { $0.access?.problem = "invalid authentication method \"md6\"" },
         .facts("security.hba_proxy") { $0.access?.proxyEffects?.refusals = ["host all all 10.0.9.0/24 ident: cannot use it"] },
         .facts("security.hba_match") { $0.access?.differingNodes = [DiagnosisFixture.node2] },
@@ -188,6 +184,7 @@ extension BrokenFact {
         .facts("vip.capability") { $0.machine.capabilities = [] },
         .view("vip.owner") { $0.vipOwner = nil },
         .facts("vip.not_duplicated") { $0.vip.duplicateHardwareAddress = "02:00:00:00:00:01" },
+        .facts("backup.kit") { $0.backup.kitProblem = "no recovery kit was saved" },
         .facts("backup.writable") { $0.backup.isWritable = false },
         .view("backup.fresh") { $0.backups[0] = DiagnosisFixture.backup(.backup, hoursAgo: 27) },
         .view("backup.verified") { $0.backups[0].isVerified = false },
@@ -198,15 +195,12 @@ extension BrokenFact {
         },
         .view("backup.data_readable") { $0.nodes[1].archive?.dataBackup = DataBackupFacts(error: "[HostConnectError]") },
         .view("backup.retention") { $0.backups[0].goodCount = 1 },
-        .facts("security.auth_token") { $0.configuration.hasToken = false },
         .facts("security.token_file_mode") { $0.configuration.tokenFileMode = 0o644 },
         .facts("security.config_mode") { $0.configuration.mode = 0o644 },
-        .facts("security.bind_address") { $0.configuration.values[2].value = "0.0.0.0" },
         .facts("security.api_authority") {
             $0.apiAuthority = nil
             $0.configuration.values.append(ConfigurationValue(key: "api.require_tls", value: "true"))
         },
-        .facts("security.peer_tls") { $0.peers[0].isProven = false },
         .facts("security.replication_tls") { $0.postgres?.facts?.server?.encryption = EncryptionFacts(isOn: false) },
         .facts("security.certificate_expiry") { $0.certificates[0].secondsLeft = 86400 },
         .facts("systemd.unit_type") { $0.systemd.service["Type"] = "simple" },

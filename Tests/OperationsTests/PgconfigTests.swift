@@ -24,6 +24,18 @@ import Testing
             nodeBehaviour: { _, _, _ throws(BastionError) in .inspected(.problems(problems)) })
     }
 
+    @Test func `a logical slot holds wal_level only before version 19`() async throws {
+        func lower(version: Int) async throws -> OperationAnswer {
+            let cluster = gateway { view in
+                view.nodes[0].postgresVersion = version
+                view.nodes[0].slots = [SlotFacts(name: "cdc", isPhysical: false, isActive: true)]
+            }
+            return try await run("pgconfig.set", #"{"settings":["wal_level=replica"]}"#, on: cluster, wait: .seconds(5))
+        }
+        #expect(try await lower(version: 190_000).exitStatus == 0)
+        #expect(try await lower(version: 180_006).error?.message.contains("needs wal_level = logical") == true)
+    }
+
     @Test func `a setting is checked by PostgreSQL, committed, and waited for on every node`() async throws {
         let gateway = gateway()
         let answer = try await run("pgconfig.set", #"{"settings":["work_mem=64MB","Jit=off"]}"#, on: gateway, wait: .seconds(5))
@@ -161,6 +173,7 @@ import Testing
                             pendingRestart: false),
                     ]))
             })
+        #expect(try await run("pgconfig.diff", "{}", on: gateway).exitStatus == 2)
         #expect(
             try await text("pgconfig.diff", on: gateway) == """
                 NODE   SETTING         WANTED   RUNNING  WHY

@@ -25,7 +25,7 @@ import Testing
         "resolve-split-brain", "reinit-replica", "diagnose-health", "diagnose-no-leader", "diagnose-vip", "diagnose-lag",
         "diagnose-logical-slots", "pre-upgrade", "rolling-upgrade", "rollback-node", "blue-green-cutover", "post-upgrade-verify",
         "container-upgrade", "restore-from-backup", "reporting-replica",
-        "major-upgrade", "pitr", "create-cluster", "patch-and-reboot",
+        "major-upgrade", "pitr", "create-cluster", "patch-and-reboot", "change-collation",
         "evacuate-site", "return-to-site", "recover-lost-site", "diagnose-sites",
     ]
 

@@ -38,6 +38,7 @@ extension ScenarioTests.Backups {
             }
             let verified = ClientProgram.run("backup verify --dir '\(directory)'", on: node, of: sandbox)
             try hold(verified.status == 0 && verified.output.contains("passed"), verified.output + verified.errors)
+            _ = try ClientProgram.json("pgconfig set cluster.data_backups=external --yes", on: node, of: sandbox)
             let drilled = try ClientProgram.json("backup drill --dir '\(directory)'", on: node, of: sandbox)
             try hold(try Shell.jq(".data.ok", drilled) == "true", drilled)
         }
@@ -46,6 +47,7 @@ extension ScenarioTests.Backups {
     @Test func `cron: with -q a success is silent, ping and textfile failures change nothing (B14)`() async throws {
         try await backedUp("cron") { sandbox, directory in
             let node = sandbox.layout.nodes[0]
+            _ = try ClientProgram.json("pgconfig set cluster.data_backups=external --yes", on: node, of: sandbox)
             let quiet = ClientProgram.run("backup -q --dir '\(directory)'", on: node, of: sandbox)
             try hold(quiet.status == 0 && quiet.output.isEmpty && quiet.errors.isEmpty, "\(quiet)")
             let config = sandbox.layout.configuration(node)

@@ -44,7 +44,7 @@ extension ScenarioTests {
             try await sandbox.wait("a primary", seconds: 90) { try await sandbox.state(first).primary?.phase == "serving" }
 
             for node in layout.nodes.dropFirst() {
-                let joined = try write(node, "--join 127.0.0.1:\(first.raftPort)")
+                let joined = try write(node, "--join 127.0.0.1:\(first.raftPort) --token-file '\(layout.root(first))/api-token'")
                 try hold(joined.errors.contains("failover.pause_lease: 9s, as the cluster has it"), "\(joined)")
                 try hold(Shell.text(layout.configuration(node)).contains("pause_lease: 9s"), "the value was not taken over")
                 try sandbox.startDaemon(node)
@@ -60,7 +60,8 @@ extension ScenarioTests {
             try hold(agreed.status == 0, "\(agreed)")
             let overAPI = Shell.run(
                 "'\(sandbox.program)' config init --node node9 --address 127.0.0.9 --out '\(layout.directory)/node9.yaml' "
-                    + "--join http://127.0.0.1:\(first.apiPort)")
+                    + "--join http://127.0.0.1:\(first.apiPort)",
+                environment: ["PGBASTION_TOKEN": String(Shell.text("\(layout.root(first))/api-token").prefix { !$0.isWhitespace })])
             try hold(overAPI.status == 0 && Shell.text("\(layout.directory)/node9.yaml").contains("pause_lease: 9s"), "\(overAPI)")
             try hold(overAPI.output.contains("on any member: pgbastion peer add node9 127.0.0.9"), "\(overAPI)")
         }

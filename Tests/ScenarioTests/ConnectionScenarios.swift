@@ -65,6 +65,8 @@ extension ScenarioTests.ThreeNodes {
             #expect(run("context add trial --addr \(address(node)) --protected --default-output name").status == 0)
             #expect(run("context add trial --addr http://127.0.0.1:1").status == 3)
             #expect(run("context add trial2 --addr nonsense").status == 64)
+            let plain = run("context add trial2 --addr http://0.0.0.0:\(node.apiPort) --token-file /nowhere/token")
+            #expect(plain.status == 64 && plain.errors.contains("use https://"), "\(plain)")
             #expect(run("context list -o name").output == "trial\n")
             #expect(Shell.run("stat -c %a '\(home)/pgbastion/contexts.yaml'").output == "600\n")
             #expect(run("peers --context trial").output.split(separator: "\n").count == 3)
@@ -112,6 +114,14 @@ extension ScenarioTests.ThreeNodes {
             #expect(peers.status == 0 && peers.output.hasPrefix("NODE"), "\(peers)")
             #expect(run("context remove safe").status == 0)
             #expect(Shell.run("ls '\(home)/pgbastion/authorities'").output.isEmpty)
+        }
+
+        @Test func `on a node, another member's https address needs neither CA nor token`() async throws {
+            let (sandbox, node) = try await place()
+            let line = "leader --addr https://127.0.0.1:\(sandbox.layout.nodes[1].apiPort)"
+            try await sandbox.wait("an answer with the common CA", seconds: 30) {
+                ClientProgram.run(line, on: node, of: sandbox).status == 0
+            }
         }
 
         @Test func `names for the shell come from the real daemon within their limit`() async throws {

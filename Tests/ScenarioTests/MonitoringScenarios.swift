@@ -145,7 +145,8 @@ extension ScenarioTests.Monitoring {
                 let url = "http://127.0.0.1:\(node.apiPort)/v1/operations/wait?conditions=paused&wait=2s"
                 let p99 = "histogram_quantile(0.99, sum by (le) (rate(pgbastion_api_request_duration_seconds_bucket[1m]))) > 1"
                 try await prometheus.sandbox.wait("p99 over 1 s", seconds: 60) {
-                    let result = Shell.run("for i in 1 2 3 4 5 6 7 8; do curl -s -o /dev/null -m 10 '\(url)' & done; wait")
+                    let curl = "curl -s -o /dev/null -m 10 --oauth2-bearer '\(prometheus.sandbox.layout.token)' '\(url)'"
+                    let result = Shell.run("for i in 1 2 3 4 5 6 7 8; do \(curl) & done; wait")
                     try hold(result.status == 0, result.errors)
                     return try prometheus.count(p99) == 1
                 }

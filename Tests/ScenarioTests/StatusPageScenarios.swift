@@ -21,7 +21,6 @@ extension ScenarioTests.Monitoring {
                 try hold(try browser.evaluate("document.querySelectorAll('#topology .edge:not(.broken)').length") == "2", "edges")
                 try hold(try browser.evaluate("document.querySelectorAll('#nodes tbody tr').length") == "3", "rows")
                 try hold(!(try browser.isShown("#findings")) && !(try browser.isShown("#running")), "nothing is wrong or runs")
-                try hold(!(try browser.isShown("#actions")), "without a token nothing can be changed")
                 try await sandbox.wait("events", seconds: 10) {
                     try browser.evaluate("document.querySelectorAll('#events li[data-event]').length") != "0"
                 }
@@ -72,10 +71,11 @@ extension ScenarioTests.Monitoring {
         }
 
         @Test func `with the keyboard alone: a token, then pause and resume, each confirmed`() async throws {
-            try await browsed("status page actions") { sandbox, browser, node in
-                try await sandbox.wait("the page", seconds: 30) { try browser.text("#verdict") == "Healthy" }
-                try browser.tab(to: "#access")
-                try browser.press("Enter")
+            try await browsed("status page actions", hasToken: false) { sandbox, browser, node in
+                try await sandbox.wait("the question for a token", seconds: 30) {
+                    try browser.evaluate("document.activeElement?.id") == "token"
+                }
+                try hold(try browser.text("#verdict") == "locked", "without a token nothing is shown")
                 try browser.type("not-the-token")
                 try browser.press("Enter")
                 try await sandbox.wait("the refusal", seconds: 10) { try browser.text("#form .error").contains("token") }
@@ -156,13 +156,14 @@ extension ScenarioTests.Monitoring {
 
         /// Opens the page on a node that is not the primary.
         private func browsed(
-            _ name: String, dark: Bool = false, _ body: (Sandbox, Browser, SandboxNode) async throws -> Void
+            _ name: String, dark: Bool = false, hasToken: Bool = true, _ body: (Sandbox, Browser, SandboxNode) async throws -> Void
         ) async throws {
             try await monitored(name) { sandbox in
                 let primary = try await sandbox.primary()
                 let node = try #require(sandbox.layout.nodes.first { $0 != primary })
                 let browser = try Browser(width: 1280, height: 1240, dark: dark)
                 defer { browser.stop() }
+                if hasToken { try browser.prepare("sessionStorage.setItem('pgbastion-token', '\(sandbox.layout.token)')") }
                 try browser.load("http://127.0.0.1:\(node.apiPort)/ui/")
                 try await body(sandbox, browser, node)
             }

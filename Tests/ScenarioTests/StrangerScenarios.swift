@@ -11,12 +11,12 @@ import Testing
 extension ScenarioTests.ThreeNodes {
     /// RA22: who speaks the members' protocol and does not know the secret, at real daemons.
     @Suite(.serialized) struct Strangers {
-        @Test(arguments: [nil, "another secret"])
+        @Test(arguments: [nil, "another secret", "the API token"])
         func `a caller without the secret orders nothing and reads nothing, whoever it claims to be`(secret: String?) async throws {
             let sandbox = try await closedCluster()
             let node = sandbox.layout.nodes[0]
             let stolen = try #require(memberID(knownTo: node, of: sandbox))
-            let caller = try makeCaller(stolen, secret: secret)
+            let caller = try makeCaller(stolen, secret: secret == "the API token" ? sandbox.layout.token : secret)
             let metadata = RequestMetadata(requestID: try #require(RequestID("stranger")), actor: "nobody")
             let victim = try #require(NodeName("node2"))
             let questions: [PeerQuestion] = [
@@ -31,20 +31,12 @@ extension ScenarioTests.ThreeNodes {
                     }
                     #expect(error?.code == .forbidden, "\(question) at \(target.name): \(String(describing: error))")
                 }
-                let told = try await caller.probeAsStranger(host: "127.0.0.1", port: target.raftPort, timeout: .seconds(5))
-                #expect(told.isForStrangers && told.clusterID == nil && Array(told.properties.keys) == [PeerHello.configurationProperty])
+                await #expect(throws: BastionError.self) {
+                    try await caller.probe(host: "127.0.0.1", port: target.raftPort, timeout: .seconds(5))
+                }
             }
             await caller.stop()
             try await sandbox.settled()
-        }
-
-        @Test func `explain tells when the door was closed, and doctor finds nobody in the way`() async throws {
-            let sandbox = try await closedCluster()
-            let node = sandbox.layout.nodes[0]
-            let events = ClientProgram.run("audit list --all -n 1000 -o json", on: node, of: sandbox)
-            #expect(events.output.contains("nobody is let in without it"), "\(events)")
-            let doctor = ClientProgram.run("doctor security -o json", on: node, of: sandbox)
-            #expect(doctor.output.contains("2 members authenticated with the cluster secret"), "\(doctor)")
         }
 
         @Test func `replication is encrypted, and the members have one authority`() async throws {
@@ -63,15 +55,9 @@ extension ScenarioTests.ThreeNodes {
             #expect(authorities[0] != nil && Set(authorities).count == 1)
         }
 
-        /// Every member knows that all have proven the secret.
         private func closedCluster() async throws -> Sandbox {
             let sandbox = try await SuiteCluster.required().sandbox()
             try await sandbox.settled()
-            try await sandbox.wait("the end of connections without proof", seconds: 30) {
-                sandbox.layout.nodes.allSatisfy { node in
-                    Files.text(of: sandbox.layout.stateDirectory(node) + "/feature-level")?.hasSuffix(" \(FeatureLevel.proof)\n") == true
-                }
-            }
             return sandbox
         }
 
@@ -83,7 +69,7 @@ extension ScenarioTests.ThreeNodes {
 
         private func makeCaller(_ member: MemberID, secret: String?) throws -> PeerTransport {
             var settings = TransportSettings(bindHosts: [], port: 0)
-            settings.keys = secret.map { MemberKeys(secret: Array($0.utf8)) }
+            settings.keys = secret.map { MemberKeys(secrets: [Secret($0)]) }
             let name = try #require(NodeName("node2"))
             let daemon = DaemonIncarnation(rawValue: .random(in: 1 ... .max))
             let transport = PeerTransport(

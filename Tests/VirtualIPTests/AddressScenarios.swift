@@ -121,7 +121,7 @@ import Testing
             }
             let first = try ownedByPrimary(hosts)
             try clientReaches(hosts, first)
-            for index in 0..<3 { try hosts.admitClients(index) }
+            try hosts.admitClients(first)
             try hosts.sql(first, "CREATE ROLE app LOGIN SUPERUSER PASSWORD $$app$$")
             try clientWrites(hosts, table: "before")
 

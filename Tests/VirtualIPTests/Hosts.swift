@@ -128,6 +128,7 @@ final class Hosts: Sendable {
               bootstrap: \(index == 0)
             api:
               socket: \(root)/run/api.sock
+              auth_token: the-token-of-the-virtual-ip-tests
             vip:
               address: \(Hosts.address)/24
               interface: eth0

@@ -9,6 +9,13 @@ cases:
       exit: 0
       executed_once: [ configure, archiving, access ]
       final: [ { path: "nodes[name=node3].healthy", equals: true } ]
+  - name: with a destination for the kit, the setup saves it there
+    state: builtin:fresh-host
+    patch: [ { path: local.config_valid, set: null } ]
+    params:
+      { nodes: "node1,node2,node3", package: /tmp/p.deb, application: shop, clients: 10.0.2.0/24, repository: /store/data, copy_to: /store/state,
+        kit: "vault:main.kit" }
+    expect: { status: succeeded, exit: 0, executed_once: [ configure, archiving, access ] }
   - name: a node of another cluster is left alone
     state: builtin:fresh-host
     patch: [ { path: cluster.name, set: other } ]

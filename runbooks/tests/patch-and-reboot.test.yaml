@@ -11,7 +11,7 @@ cases:
   - name: an unhealthy cluster is left alone
     state: builtin:healthy-3
     params: { command: "true" }
-    patch: [ { path: "nodes[name=node2].healthy", set: false } ]
+    patch: [ { path: "nodes[name=node1].healthy", set: false } ]
     expect: { status: failed, exit: 3, failed_check: healthy, steps: [] }
   - name: a pause blocks
     state: builtin:healthy-3
@@ -28,6 +28,16 @@ cases:
     params: { command: "true" }
     patch: [ { path: raft.failures_tolerated, set: 0 } ]
     expect: { status: failed, exit: 3, failed_check: spare-voter, steps: [] }
+  - name: the only candidate is not updated
+    state: builtin:healthy-3
+    params: { command: "true" }
+    patch: [ { path: "nodes[name=node3].tags.nofailover", set: true } ]
+    expect: { status: failed, exit: 3, failed_check: spare-candidate, steps: [] }
+  - name: after an update that makes a replica differ, the other one is left alone
+    state: builtin:healthy-3
+    params: { command: "true" }
+    faults: [ { step: redundant, patch: [ { path: "nodes[name=node3].assessment.difference", set: "the collation differs" } ] } ]
+    expect: { status: rolled_back, failed_step: same-answers, executed_once: [ drain ] }
   - name: the run ends if hand-over fails
     state: builtin:healthy-3
     params: { command: "true" }

@@ -7,11 +7,12 @@ cases:
       - { path: raft.leader, set: node1 }
       - { path: raft.has_quorum, set: true }
       - { path: primary.accepting_writes, set: true }
+      - { path: backup.data_tool, set: pgbackrest }
     params: { target: "name=before_migration", nodes: [ node1, node2, node3 ] }
     answers: { approve: node1, stop-other: done, stop: done, archive-other: done, start: done, reset: done }
     expect:
       status: succeeded
-      executed_once: [ archive-live, archive, set-aside, restore, accept ]
+      executed_once: [ archive-live, archive, set-aside, restore, accept, back-up ]
       final: [ { path: primary.name, equals: node1 }, { path: raft.voters, equals: 3 } ]
   - name: a stopped cluster is archived and restored
     state: fixtures/complete-loss.json
@@ -113,6 +114,14 @@ cases:
     answers: { approve: node1, stop-other: done, stop: done, archive-other: done, start: done, reset: done }
     faults: [ { step: join, error: failed } ]
     expect: { status: failed, exit: 7, failed_step: join }
+  - name: a failing backup does not fail the recovery
+    state: fixtures/complete-loss.json
+    patch:
+      - { path: backup.data_tool, set: pgbackrest }
+    params: { target: "name=before_migration", target_timeline: "2", nodes: [ node1, node2, node3 ] }
+    answers: { approve: node1, stop-other: done, stop: done, archive-other: done, start: done, reset: done }
+    faults: [ { step: back-up, error: failed } ]
+    expect: { status: succeeded }
   - name: crash after the point of no return, the data are set aside once
     state: fixtures/complete-loss.json
     params: { target: "name=before_migration", nodes: [ node1, node2, node3 ] }

@@ -104,3 +104,9 @@ cases:
       final:
         - { path: primary.name, equals: node2 }
         - { path: "nodes[name=node1].streaming", equals: true }
+  - name: a target with damaged data is refused
+    state: builtin:healthy-3
+    patch: [ { path: "nodes[name=node2].assessment.takeover_obstacle", set: "PostgreSQL has counted checksum failures" } ]
+    params: { target: node2 }
+    answers: { approve-failover: "yes", approve-clone: node1 }
+    expect: { status: failed, exit: 3, failed_check: target-sound, steps: [] }

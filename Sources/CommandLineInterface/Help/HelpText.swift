@@ -116,7 +116,8 @@ enum CommandSection: String, CaseIterable {
                 "logs", "metrics",
             ]
         ),
-        (.consensus, ["raft"]), (.postgres, ["postgres", "standby", "pgconfig"]), (.backup, ["backup", "restore", "archive"]),
+        (.consensus, ["raft"]), (.postgres, ["postgres", "verify", "standby", "pgconfig"]),
+        (.backup, ["backup", "restore", "archive"]),
         (.runbooks, ["runbook", "op", "state", "audit"]),
     ]
 

@@ -46,6 +46,12 @@ struct CompleteCommand: TreeCommand, ConnectedLocalCommand {
         guard let entry = tree.entry(source.words) else { return nil }
         do throws(BastionError) {
             switch entry.action {
+            case .local(let command) where source == .backups:
+                // The whole list waits for pgBackRest.
+                var local: ParsedArguments = line
+                local.setFlag("local")
+                let stored: [String] = try await command.run(local, terminal: terminal).names
+                return stored.isEmpty ? try await names(AnyOperation(BackupRecordsOperation.self), line, terminal) : stored
             case .local(let command): return try await command.run(line, terminal: terminal).names
             case .operation(let operation): return try await names(operation, line, terminal)
             }

@@ -55,11 +55,12 @@ extension OperationRun {
             overrides: overrides)
     }
 
-    /// Reads 10 s, `wait` 60 s, changes 5 min, `node reinit` and `postgres upgrade` 12 h.
+    /// Reads 10 s, `wait` 60 s, changes 5 min, `node reinit` and `postgres upgrade` 12 h, `verify` 7 days.
     private static func defaultTimeout(_ definition: OperationDefinition) -> Duration {
         switch definition.name {
         case "wait", "op.wait": .seconds(60)
         case "node.reinit", "postgres.upgrade": .seconds(12 * 3600)
+        case "verify": .seconds(7 * 24 * 3600)
         default: definition.risk == .reads ? .seconds(10) : .seconds(300)
         }
     }

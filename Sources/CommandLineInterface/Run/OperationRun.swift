@@ -134,6 +134,9 @@ struct OperationRun: Sendable {
         if WaitLoop.operations.contains(definition.name) {
             return try await WaitLoop(call: call, isQuiet: printer.output.isQuiet, terminal: terminal).run(through: invoker)
         }
+        if definition.name == VerifyOperation.definition.name, !call.dryRun {
+            return try await VerifyLoop(call: call, isQuiet: printer.output.isQuiet, terminal: terminal).run(through: invoker)
+        }
         guard definition.risk != .reads, !arguments.flag("no_wait"), !call.dryRun else { return try await invoker.invoke(call) }
         let progress = ProgressLines(
             isShown: !printer.output.isQuiet, asJSON: printer.output.format == .jsonl, terminal: terminal)

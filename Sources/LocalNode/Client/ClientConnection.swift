@@ -16,21 +16,24 @@ package enum ClientConnection {
         for address in options.addresses { endpoints.append(try Endpoint(address)) }
         // The file is read only when something of it is needed.
         var configuration: NodeConfiguration?
-        if endpoints.isEmpty || options.isConfigurationGiven || (needsToken(endpoints) && !hasToken(options)) {
+        // A context without a CA relies on the system's.
+        let needsAuthority: Bool = options.certificateAuthorityFile == nil && options.context == nil && endpoints.contains(where: isTLS)
+        if endpoints.isEmpty || options.isConfigurationGiven || needsAuthority || (needsToken(endpoints) && !hasToken(options)) {
             configuration = try Self.configuration(options)
         }
         var authority = options.certificateAuthorityFile
         if endpoints.isEmpty {
-            endpoints = localEndpoints(configuration)
             if let configuration { StartupLock.wait(runDirectory: configuration.node.runDirectory) }
-            // The node's own certificate, unless the operator gave it another one.
-            if authority == nil, configuration?.api.tls == nil { authority = configuration?.ownCertificates.authorities }
+            endpoints = localEndpoints(configuration)
+            authority = authority ?? configuration.flatMap(ownAuthority)
+        } else if needsAuthority {
+            authority = configuration.flatMap(ownAuthority)
         }
         var settings = ClientSettings(
             endpoints: endpoints, authorityFile: authority, certificateFile: options.certificateFile,
             keyFile: options.keyFile, isInsecure: !options.verifiesCertificate)
         if needsToken(endpoints) { settings.token = try token(options, configuration) }
-        if settings.token != nil, !options.verifiesCertificate, endpoints.contains(where: { $0.description.hasPrefix("https://") }) {
+        if settings.token != nil, !options.verifiesCertificate, endpoints.contains(where: isTLS) {
             options.warn("--insecure sends the API token to an unverified server; `pgbastion context add` stores the server's CA")
         }
         settings.trace = options.trace
@@ -38,8 +41,21 @@ package enum ClientConnection {
         return HTTPOperationInvoker(settings: settings)
     }
 
-    /// Throws `usage` when this is no address of a daemon.
-    package static func check(address: String) throws(BastionError) { _ = try Endpoint(address) }
+    /// Throws `usage` when this is no address of a daemon, or one that must not get a token.
+    package static func check(address: String, sendsToken: Bool) throws(BastionError) {
+        let endpoint: Endpoint = try Endpoint(address)
+        if sendsToken { try endpoint.requireSafeForToken() }
+    }
+
+    private static func isTLS(_ endpoint: Endpoint) -> Bool {
+        if case .https = endpoint { true } else { false }
+    }
+
+    /// The cluster's CA, if this user can read it and the operator gave the API no other certificate.
+    private static func ownAuthority(_ configuration: NodeConfiguration) -> String? {
+        let path: String = configuration.ownCertificates.authorities
+        return configuration.api.tls == nil && Files.isReadable(path) ? path : nil
+    }
 
     /// The unix socket asks for none.
     private static func needsToken(_ endpoints: [Endpoint]) -> Bool {
@@ -66,10 +82,13 @@ package enum ClientConnection {
             return [.unixSocket(path: "/run/pgbastion/api.sock"), .http(host: "127.0.0.1", port: 8080)]
         }
         var endpoints = [Endpoint.unixSocket(path: configuration.api.socket)]
+        // While the daemon is down, any local user can bind its port: only the certificate tells them apart.
+        let prefersTLS: Bool = configuration.api.requiresTLS || ownAuthority(configuration) != nil
         for address in configuration.api.bindAddresses {
-            let host = address.description == "0.0.0.0" ? "127.0.0.1" : address.description
-            let port = configuration.api.port.number
-            endpoints.append(!configuration.api.requiresTLS ? .http(host: host, port: port) : .https(host: host, port: port))
+            let host: String = !address.isWildcard ? address.description : address.isIPv6 ? "::1" : "127.0.0.1"
+            let port: Int = configuration.api.port.number
+            let isPlain: Bool = !prefersTLS && (address.isWildcard || address.isLoopback)
+            endpoints.append(isPlain ? .http(host: host, port: port) : .https(host: host, port: port))
         }
         return endpoints
     }
@@ -84,12 +103,13 @@ package enum ClientConnection {
         }
         if let token = options.token { return self.token(token, source: "PGBASTION_TOKEN") }
         if let path = options.context?.tokenFile { return try required(path, "the token file of the context", options) }
-        if let path = configuration?.api.authTokenFile, let text = Files.text(of: path) {
-            warnWhenReadable(path, options)
-            return token(text, source: path)
+        guard var configuration else { return nil }
+        let source: String = configuration.api.authTokenFile ?? options.configurationPath
+        if configuration.api.authTokenFile != nil, let text = Files.text(of: source) {
+            warnWhenReadable(source, options)
+            configuration.api.authToken = token(text, source: source).map { Secret(String(decoding: $0.value, as: UTF8.self)) }
         }
-        if let secret = configuration?.api.authToken { return token(secret.revealed, source: options.configurationPath) }
-        return nil
+        return configuration.apiToken.flatMap { token($0.revealed, source: source) }
     }
 
     private static func required(

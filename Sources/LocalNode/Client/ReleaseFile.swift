@@ -49,7 +49,8 @@ package struct ReleaseFile: Sendable {
 
     private func report(on configuration: String) async throws(BastionError) -> BinaryReport {
         guard isPackage else { return try await report(of: path, on: configuration) }
-        let scratch = try ScratchDirectory(in: ExternalTool.variable("TMPDIR") ?? "/var/tmp")
+        let places: [String] = TemporaryPlace.requested + ["/var/tmp"] + TemporaryPlace.shared
+        let scratch = try ScratchDirectory(in: TemporaryPlace.choose(among: places))
         defer { scratch.delete() }
         let unpacked = try await ExternalTool(program: "dpkg-deb").run(["--extract", path, scratch.path + "/package"])
         guard unpacked.exitStatus == 0 else {

@@ -101,13 +101,20 @@ package struct ConfigurationText: Sendable {
         let lines = ConfigurationReference.lines { key, name in
             guard let value = values[key.name] else { return [] }
             let line = "\(name): \(Self.yaml(value))"
+            // A file that requires a missing hook is invalid.
+            if key.name == "hooks.before_promotion_required", redacted.contains("hooks.before_promotion") { return ["# " + line] }
             guard redacted.contains(key.name) else { return [line] }
-            // Host and port of a connection string are needed even without its password.
-            let usable = key.name.hasSuffix("_dsn") ? value.text.flatMap { Self.withoutPassword($0) } : nil
-            return ["# " + line] + (usable.map { ["\(name): \(Self.quoted($0))"] } ?? [])
+            return ["# " + line] + (Self.usablePart(of: value, key: key.name).map { ["\(name): \($0)"] } ?? [])
         }
         return "# Written by `pgbastion \(command)`; every other key has its default: `pgbastion config show --effective`.\n"
             + lines.joined(separator: "\n") + "\n"
+    }
+
+    /// Host and port of a connection string are needed even without its password, and so are a node's other settings.
+    private static func usablePart(of value: YAMLNode, key: String) -> String? {
+        if key.hasSuffix("_dsn") { return value.text.flatMap(withoutPassword).map(quoted) }
+        guard key.hasSuffix("parameters"), let entries = value.entries else { return nil }
+        return yaml(YAMLNode(.mapping(entries.filter { !yaml($0.value).contains(Redactor.mark) }), at: .start))
     }
 
     private static func withoutPassword(_ connection: String) -> String? {

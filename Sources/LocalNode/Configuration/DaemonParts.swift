@@ -32,11 +32,8 @@ extension NodeConfiguration {
         raft.tls.map { TransportTLS(certificatePath: $0.certificateFile, keyPath: $0.keyFile, caPath: $0.authorityFile) }
     }
 
-    /// What this node proves to the other members; nil: it can prove nothing, or certificates do it. Slow to make.
-    package var memberKeys: MemberKeys? {
-        guard raft.tls == nil else { return nil }
-        return MemberKeys(secrets: MemberSecrets.load(for: self).accepted(with: self).map { Array($0.revealed.utf8) })
-    }
+    /// What this node proves to the other members; nil: certificates do it. Slow to make.
+    package var memberKeys: MemberKeys? { raft.tls == nil ? MemberSecrets.load(for: self).keys(with: self) : nil }
 
     package func apiSettings(
         token: @escaping @Sendable () -> [UInt8]?, requiresTLS: @escaping @Sendable () -> Bool,
@@ -63,7 +60,8 @@ extension NodeConfiguration {
     package var apiURL: String {
         let bound = api.bindAddresses.first.map(\.description) ?? node.address.text
         let host = bound == "0.0.0.0" || bound == "::" ? node.address.text : bound
-        return "\(api.requiresTLS ? "https" : "http")://\(host.contains(":") ? "[\(host)]" : host):\(api.port.number)"
+        let scheme: String = api.requiresTLS || !ListenHosts.isLoopback(host) ? "https" : "http"
+        return "\(scheme)://\(host.contains(":") ? "[\(host)]" : host):\(api.port.number)"
     }
 
     /// The certificate that the daemon makes for this node.
@@ -107,6 +105,9 @@ extension NodeConfiguration {
         input.copyMethods = postgres.clone.methods
         input.restorePlan = postgres.restorePlan
         input.initdbOptions = postgres.initdbOptions
+        input.firstParameters = postgres.initialParameters.merging(postgres.localParameters) { _, local in local }
+        input.upstreamSSLMode = postgres.upstreamSSLMode?.rawValue
+        input.clusterAuthorities = ownCertificates.authorities
         input.certificate = ServerCertificate(certificate: ownCertificates.certificate, key: ownCertificates.key)
         return input
     }

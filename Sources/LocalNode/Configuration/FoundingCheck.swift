@@ -2,30 +2,31 @@ import ClusterModel
 import ConfigFiles
 import Glibc
 import Host
-import Operations
 import PostgresControl
 
 /// A new cluster begins with a PostgreSQL that is supported. One that runs with an older version goes on: nodes join it, another cluster
-/// follows it, and it comes back from its backup.
+/// follows it, and it comes back from its backup. Nothing is known of a newer version, so its data are not taken over either.
 package enum FoundingCheck {
-    /// - Throws: `invalid_configuration` when this node would make a cluster with programs that are too old, or adopt a server whose
-    ///   options would be lost, before it has made anything.
+    /// - Throws: `invalid_configuration` when this node would make a cluster with programs that are too old or too new, or adopt a server
+    ///   whose options would be lost, before it has made anything.
     package static func requireSupported(_ configuration: NodeConfiguration) async throws(BastionError) {
         if let refusal = configuration.adoptionRefusal { throw refusal }
-        guard configuration.standbyCluster == nil, let postgres = configuration.postgresql, postgres.bootstrap.method == nil,
-            let programs = postgres.binDirectory, let data = postgres.dataDirectory, !Files.isReachable(data + "/PG_VERSION"),
-            let version = await OutsideProgram.postgresVersion(programs)
+        guard let postgres = configuration.postgresql, let programs = postgres.binDirectory, let data = postgres.dataDirectory,
+            let version = await OutsideProgram.postgresVersion(programs), let refusal = refusal(of: version)
         else { return }
-        if let refusal = refusal(of: version) { throw refusal }
+        let hasData: Bool =
+            configuration.standbyCluster != nil || postgres.bootstrap.method != nil || Files.isReachable(data + "/PG_VERSION")
+        if !hasData || version > PostgresVersion.supported.upperBound { throw refusal }
     }
 
     /// nil: a new cluster may have this major version.
     package static func refusal(of version: Int) -> BastionError? {
-        let supported = ReleaseTable.own.postgres
-        guard version < supported.oldest else { return nil }
+        let supported: ClosedRange<Int> = PostgresVersion.supported
+        guard !supported.contains(version) else { return nil }
         return BastionError(
             .invalidConfiguration, "cannot create a cluster with PostgreSQL \(version)",
-            detail: "it reached end of life in November 2025. Existing clusters keep running",
-            hint: "install PostgreSQL \(supported.oldest) to \(supported.newest), and name its programs in postgresql.bin_dir")
+            detail: version < supported.lowerBound
+                ? "it has reached its end of life. Existing clusters keep running" : "it is newer than this release of pgbastion",
+            hint: "install PostgreSQL \(supported.lowerBound) to \(supported.upperBound), and name its programs in postgresql.bin_dir")
     }
 }

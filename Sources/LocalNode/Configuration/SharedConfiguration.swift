@@ -29,17 +29,18 @@ package struct SharedConfiguration {
         do throws(BastionError) {
             hello = try await BootstrapCheck(configuration: configuration).hello(host: peer.host.text, port: peer.port.number)
         } catch {
+            guard error.code != .forbidden else {
+                throw BastionError(
+                    .forbidden, "the member at \(peer) does not admit this node",
+                    detail: "It needs its present API token, or the cluster secret if it has a raft.secret_file or no token. "
+                        + "A token that `secrets rotate` retired without replacing it admits no node until the next rotation.",
+                    hint: "name a copy of its api-token with --token-file, or of the secret with --set raft.secret_file=FILE")
+            }
             throw BastionError(
                 .unavailable, "the member at \(peer) could not be queried", detail: error.message,
                 hint: "check that it runs and that its Raft port can be reached; where peers use TLS, give the URL of its API")
         }
-        guard !hello.isForStrangers || configuration.memberKeys == nil else {
-            throw BastionError(
-                .forbidden, "the member at \(peer) does not accept this API token as the cluster secret",
-                detail: "It has a different API token, or `pgbastion secrets rotate` has retired this one.",
-                hint: "use a copy of its api-token; if this is one, run `pgbastion secrets rotate --api-token` and copy the new token")
-        }
-        guard hello.isForStrangers || hello.clusterID != nil else {
+        guard hello.clusterID != nil else {
             throw BastionError(.preconditionFailed, "node \"\(hello.nodeName)\" at \(peer) is not a member of a cluster yet")
         }
         let bytes = Array((hello.properties[PeerHello.configurationProperty] ?? "[]").utf8)

@@ -28,12 +28,7 @@ package struct RecoverySite: Sendable {
         configurationPath: String, tokenFiles: TokenFileAccess = .standard,
         passed: @escaping @Sendable (DirectorySwap.Step) -> Void = { _ in }
     ) throws(BastionError) {
-        let configuration: NodeConfiguration
-        do throws(ConfigurationErrors) {
-            configuration = try ConfigurationFile.load(path: configurationPath, tokenFiles: tokenFiles).configuration
-        } catch {
-            throw error.bastionError
-        }
+        let configuration: NodeConfiguration = try ConfigurationEntry.load(configurationPath, tokenFiles: tokenFiles).configuration
         self.init(configuration: configuration, configurationPath: configurationPath, passed: passed)
     }
 

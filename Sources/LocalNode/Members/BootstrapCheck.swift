@@ -65,12 +65,12 @@ package struct BootstrapCheck {
         return nil
     }
 
-    /// Who answers there, also to a stranger; this node has no cluster yet.
+    /// Who answers there; this node has no cluster yet.
     package func hello(host: String, port: Int) async throws(BastionError) -> PeerHello {
         let transport = try makeTransport()
         let hello: PeerHello
         do throws(BastionError) {
-            hello = try await transport.probeAsStranger(host: host, port: port, timeout: .seconds(3))
+            hello = try await transport.probe(host: host, port: port, timeout: .seconds(3))
         } catch {
             await transport.stop()
             throw error

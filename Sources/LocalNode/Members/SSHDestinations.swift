@@ -5,9 +5,12 @@ import Operations
 package struct SSHDestinations: Sendable {
     /// The first line of output. If it is missing, the machine was not reached or gave no root access, and nothing was run.
     package static let startMarker: String = "pgbastion-remote-started"
+    /// The first command of a script.
+    package static let announcement: String = "echo \(startMarker); echo \(startMarker) >&2"
     /// The only command that a machine is ever given. It reads a script from the first line, and leaves the rest of the input to it.
+    /// Root's shell does the reading, because sudo logs its arguments.
     package static let scriptCommand: String =
-        #"sh -c 'read -r s; s=$(echo "$s" | base64 -d); [ "$(id -u)" = 0 ] || exec sudo -n sh -c "$s"; exec sh -c "$s"'"#
+        #"sh -c '[ "$(id -u)" = 0 ] || exec sudo -n sh -c "$1"; exec sh -c "$1"' sh 'read -r s; eval "$(echo "$s" | base64 -d)"'"#
     /// Everything else, host key checking included, is the operator's own ssh configuration.
     package static let batchOptions: [String] = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=15"]
 
@@ -40,6 +43,11 @@ package struct SSHDestinations: Sendable {
             throw BastionError(.invalidRequest, "\"\(VisibleText.line(destination))\" is not an ssh destination")
         }
         return destination
+    }
+
+    /// Standard error without what precedes the `announcement`, such as the server's banner.
+    package static func scriptErrors(in lines: [String]) -> [String] {
+        lines.firstIndex { $0.hasSuffix(startMarker) }.map { Array(lines[($0 + 1)...]) } ?? lines
     }
 
     /// `ssh` substitutes the destination into a ProxyCommand, so it must mean nothing to a shell.

@@ -17,11 +17,11 @@ struct AccessDesk: Sendable {
             let update: AccessUpdate = await driver.look { $0.accessUpdate }
             var record: AccessRulesRecord? = update.rules
             record?.text = update.rules?.text?.redacted
-            return .cluster(record, isEnforced: update.isEnforced)
+            return .cluster(record, isEnforced: true)
         case .compare(let text?, let asksServer): return .comparison(try await preview(text, asksServer: asksServer))
         case .compare(nil, _): return .comparison(try await compareWithCluster())
-        case .apply(let version, let isEnforced):
-            try await directory.rules.waitUntilApplied(version: version, isEnforced: isEnforced)
+        case .apply(let version):
+            try await directory.rules.waitUntilApplied(version: version)
             return .applied
         case .test(let login): return .test(try await test(login))
         case .refusals: return .refusals(directory.refusals.counts)
@@ -31,15 +31,10 @@ struct AccessDesk: Sendable {
     /// nil on a witness, and before the node has data.
     static func diagnosis(driver: NodeDriver, server: ServerAccessControl?, configuration: NodeConfiguration) async -> AccessDiagnosis? {
         guard let server, let facts = server.facts else { return nil }
-        let update: AccessUpdate = await driver.look { $0.accessUpdate }
-        var diagnosis: AccessDiagnosis = AccessDiagnosis(isEnforced: update.isEnforced)
-        let exposed: [AccessRule] = server.current?.published.access.passwordlessRules(matching: update.memberHosts) ?? []
-        diagnosis.passwordlessRules = exposed.map { "\($0.path):\($0.line): \($0)" }
+        var diagnosis: AccessDiagnosis = AccessDiagnosis()
         diagnosis.differingNodes = await driver.look { $0.nodesWithOtherAccessRules }
         diagnosis.problem = facts.problem
-        if update.isEnforced {
-            diagnosis.proxyEffects = server.current.map { effects(of: $0.published.access, configuration: configuration) }
-        }
+        diagnosis.proxyEffects = server.current.map { effects(of: $0.published.access, configuration: configuration) }
         return diagnosis
     }
 
@@ -50,9 +45,7 @@ struct AccessDesk: Sendable {
     private func preview(_ text: AccessText, asksServer: Bool) async throws(BastionError) -> RuleComparison {
         var comparison: RuleComparison = try await requireServer().compare(with: text, asksServer: asksServer)
         let configuration: NodeConfiguration = directory.live.configuration
-        if await driver.look({ $0.accessUpdate.isEnforced }),
-            var access = directory.predictedAccess(hba: text.hba, on: configuration.node.name)
-        {
+        if var access = directory.predictedAccess(hba: text.hba, on: configuration.node.name) {
             access.tunnel = TunnelEntrance(port: configuration.proxy.primaryPort.number, key: [])
             comparison.proxyEffects = Self.effects(of: access, configuration: configuration)
         }
@@ -86,12 +79,9 @@ struct AccessDesk: Sendable {
             isPhysicalReplication: login.database == nil)
         attempt.hostName = login.hostName
         let configuration: NodeConfiguration = directory.live.configuration
-        let isEnforced: Bool = await driver.look { $0.accessUpdate.isEnforced }
-        var proxy: ProxyAccess = ProxyAccess(server: access, proxyAddress: isEnforced ? configuration.ownAddress : nil)
+        var proxy: ProxyAccess = ProxyAccess(server: access, proxyAddress: configuration.ownAddress)
         proxy.proxyHostName = IPHost(configuration.node.address.text) == nil ? configuration.node.address.text : ""
-        let decide: (LoginAttempt) -> ProxyAccess.Decision = { [proxy] in
-            isEnforced ? proxy.decide($0, mode: configuration.proxy.tlsMode) : proxy.decideDirect($0)
-        }
+        let decide: (LoginAttempt) -> ProxyAccess.Decision = { [proxy] in proxy.decide($0, mode: configuration.proxy.tlsMode) }
         if decide(attempt) == .needsRoleMemberships { attempt.memberOf = await server.credentials(of: login.user)?.memberOf }
         attempt.address = proxy.addressAtServer(of: address)
         let rule: AccessRule? = access.decidingRule(for: attempt)
@@ -102,7 +92,7 @@ struct AccessDesk: Sendable {
         switch decide(attempt) {
         case .admitted(let rule, _):
             answer.method = rule.method
-            if isEnforced, attempt.isEncrypted, proxy.passesThrough(client: address, mode: configuration.proxy.tlsMode) {
+            if attempt.isEncrypted, proxy.passesThrough(client: address, mode: configuration.proxy.tlsMode) {
                 notes.append("TLS passes through the proxy for this address, so the session cannot move in a switchover")
             }
         case .refused(let message), .refusedByServer(_, _, let message):

@@ -77,7 +77,7 @@ package final class AccessDirectory: Sendable {
     /// Absolute paths, if the local server's configuration names a certificate that is neither pgbastion's nor Debian's snakeoil.
     var localCertificate: (certificate: String, key: String)? { local?.current?.certificate.map { ($0.certificate, $0.key) } }
 
-    /// - Returns: nil if that node's server could not be asked within 2 s.
+    /// - Returns: nil if that node's server could not be asked in time.
     func credentials(of role: String, on node: NodeName) async -> RoleCredentials? {
         guard node != me else { return await local?.credentials(of: role) }
         guard let member = state.withLock({ $0.update.server(named: node)?.endpoint.memberID }),
@@ -197,12 +197,15 @@ package final class AccessDirectory: Sendable {
         if let own = IPHost(server.endpoint.host)?.bytes, let address = InterfaceAddress(address: own, mask: own.map { _ in 0xFF }) {
             context.interfaces.append(address)
         }
+        let offersTLS: Bool = update.offersTLS || local?.current.map { $0.published.access.tls != .off } == true
+        let trust: ProxyTrust =
+            local?.proxyTrust(hasOldProxy: update.hasOldProxy)
+            ?? (update.hasOldProxy == true ? .byAddress : offersTLS ? .certified : .unavailable)
         do throws(BastionError) {
             let block: [String] = ManagedBlock.derivedLines(
                 for: try HBAParser.rules(text: text, path: "pg_hba.conf", context: context), replicationUser: replicationUser,
-                rewindUser: PostgresSettingsInput.usualRewindUser, proxies: update.isEnforced ? update.memberHosts : [])
+                rewindUser: PostgresSettingsInput.usualRewindUser, proxies: update.memberHosts, trust: trust)
             let whole: String = ManagedBlock.text(block: block, operatorText: text)
-            let offersTLS: Bool = update.offersTLS || local?.current.map { $0.published.access.tls != .off } == true
             return ServerAccess(
                 rules: try HBAParser.rules(text: whole, path: "pg_hba.conf", context: context), tls: offersTLS ? .clusterCertificate : .off)
         } catch {

@@ -3,14 +3,16 @@ import NodeCore
 import PostgresControl
 import Synchronization
 
-/// Keeps this node's `pg_hba.conf` as the cluster state and the operator's edits require, and gives a new cluster its first rules.
+/// Keeps this node's `pg_hba.conf` as the cluster state and the operator's edits require. The primary's rules become the
+/// cluster's first ones, and so does each hand edit that it has loaded.
 final class AccessRuleKeeper: Sendable {
     /// What the files depend on. The members are kept by `PostgresLink.admit`.
     private struct Occasion: Sendable, Equatable {
-        var isEnforced: Bool
+        var hasOldProxy: Bool?
         var rules: AccessRulesRecord?
         /// It changes when a hand edit is loaded.
-        var localDigest: String?
+        var local: AccessUpdate.Server?
+        var suppliesRules: Bool
         var suppliesFirstRules: Bool
     }
 
@@ -43,34 +45,43 @@ final class AccessRuleKeeper: Sendable {
     func apply(_ update: AccessUpdate) {
         guard update.isCurrent else { return }
         let next: Occasion = Occasion(
-            isEnforced: update.isEnforced, rules: update.rules, localDigest: update.server(named: gateway.me)?.digest,
-            suppliesFirstRules: update.suppliesFirstRules)
+            hasOldProxy: update.hasOldProxy, rules: update.rules, local: update.server(named: gateway.me),
+            suppliesRules: update.suppliesRules, suppliesFirstRules: update.suppliesFirstRules)
         guard wanted.withLock({ exchange(&$0, with: next) }) != next else { return }
         reconciler.request()
     }
 
     /// Returns when the server has loaded at least this version, so that the next command and the next login see it.
-    func waitUntilApplied(version: UInt64, isEnforced: Bool?) async throws(BastionError) {
+    func waitUntilApplied(version: UInt64) async throws(BastionError) {
         guard let postgres else { return }
         try await reconciler.wait(for: "applying the access rules") {
-            done.withLock { $0.map { $0.rules?.version ?? 0 >= version && $0.isEnforced == isEnforced ?? $0.isEnforced } ?? false }
+            done.withLock { $0.map { $0.rules?.version ?? 0 >= version } ?? false }
         }
         _ = await postgres.server.facts()
         postgres.poke()
     }
 
     private func keep() async throws(BastionError) {
-        guard let postgres, let occasion = wanted.withLock({ $0 }), occasion != done.withLock({ $0 }) else { return }
-        defer { postgres.poke() }
-        try await postgres.server.access.keep(AccessOrder(isEnforced: occasion.isEnforced, rules: occasion.rules))
-        if occasion.suppliesFirstRules, done.withLock({ $0?.suppliesFirstRules }) != true { try await supplyFirstRules(from: postgres) }
-        done.withLock { $0 = occasion }
+        guard let postgres, let occasion = wanted.withLock({ $0 }) else { return }
+        let order: AccessOrder = AccessOrder(rules: occasion.rules, hasOldProxy: occasion.hasOldProxy)
+        if occasion != done.withLock({ $0 }) {
+            defer { postgres.poke() }
+            try await postgres.server.access.keep(order)
+            if occasion.suppliesFirstRules, done.withLock({ $0?.suppliesFirstRules }) != true {
+                try await submit(try await postgres.server.access.firstRules(), replacing: 0, reason: "the rules of \(gateway.me)")
+            }
+            done.withLock { $0 = occasion }
+        }
+        // After a refusal, such as by a run's lock, the reconciler comes here again.
+        guard occasion.suppliesRules, occasion == wanted.withLock({ $0 }), let version = occasion.rules?.version,
+            let text = try postgres.server.access.loadedEdit(of: order)
+        else { return }
+        try await submit(text, replacing: version, reason: "a hand edit on \(gateway.me)")
     }
 
-    private func supplyFirstRules(from postgres: PostgresLink) async throws(BastionError) {
+    private func submit(_ text: AccessText, replacing version: UInt64, reason: String) async throws(BastionError) {
         guard let id = RequestID("hba-\(UInt32.random(in: 1 ... .max))") else { return }
-        let metadata: RequestMetadata = RequestMetadata(requestID: id, actor: DecisionRecord.policy, reason: "the rules of \(gateway.me)")
-        let text: AccessText = try await postgres.server.access.firstRules()
-        _ = try await gateway.submit(.setAccessRules(text, expectedVersion: 0), metadata: metadata, forward: true)
+        let metadata: RequestMetadata = RequestMetadata(requestID: id, actor: DecisionRecord.policy, reason: reason)
+        _ = try await gateway.submit(.setAccessRules(text, expectedVersion: version), metadata: metadata, forward: true)
     }
 }

@@ -4,7 +4,7 @@ import LocalNode
 import NodeCore
 import Synchronization
 
-/// Counts the clients that this node's proxy has refused, or would have. Anybody who reaches the proxy can add to it, so it is bounded.
+/// Counts the clients that this node's proxy has refused. Anybody who reaches the proxy can add to it, so it is bounded.
 final class RefusalLog: Sendable {
     private struct Entry: Sendable {
         var count: Int = 0
@@ -42,7 +42,7 @@ final class RefusalLog: Sendable {
         func cut(_ text: String, to bytes: Int) -> String { String(decoding: text.utf8.prefix(bytes), as: UTF8.self) }
         let refusal: AccessRefusal = AccessRefusal(
             address: cut(given.address, to: 64), user: cut(given.user, to: 63), database: cut(given.database, to: 63), server: given.server,
-            reason: cut(given.reason, to: 320), isEnforced: given.isEnforced)
+            reason: cut(given.reason, to: 320))
         let toLog: Int? = state.withLock { state in
             if state.entries[refusal] == nil, state.entries.count >= RefusalLog.maximumEntries,
                 let oldest = state.entries.min(by: { $0.value.sequence < $1.value.sequence })
@@ -58,10 +58,9 @@ final class RefusalLog: Sendable {
             return exchange(&state.unlogged, with: 0)
         }
         guard let toLog else { return }
-        let message: String = refusal.isEnforced ? "the proxy refused a client" : "the proxy would refuse a client after `hba enforce`"
         log(
             NodeEvent(
-                .warning, "proxy.access_refused", message,
+                .warning, "proxy.access_refused", "the proxy refused a client",
                 ["reason": refusal.reason, "server": refusal.server.rawValue, "since_last_line": "\(toLog)"]))
     }
 }

@@ -11,7 +11,7 @@ import RaftIO
 import Secrecy
 import Synchronization
 
-/// Puts rotated secrets to use on this node, and keeps a former API token valid between members until all have the new one.
+/// Puts the cluster's secrets to use on this node, and keeps former ones valid between members until all have the new one.
 final class SecretKeeper: Sendable {
     private struct Wanted: Sendable, Equatable {
         var secrets: ClusterSecrets?
@@ -26,8 +26,12 @@ final class SecretKeeper: Sendable {
     /// nil until the state is current.
     private let wanted: Mutex<Wanted?> = Mutex(nil)
     private let adopted: Mutex<ClusterSecrets?> = Mutex(nil)
+    /// From a member, before this node has the state.
+    private let handed: Mutex<Secret?> = Mutex(nil)
     /// A reload gives the transport keys of its own, which may lack a secret that arrived at the same moment.
     private let needsKeys: Atomic<Bool> = Atomic(false)
+    /// Held while `MemberSecrets` is read and written.
+    private let file: Mutex<Void> = Mutex(())
 
     package init(
         live: LiveSettings, driver: NodeDriver, transport: PeerTransport, server: ServerAccessControl?,
@@ -69,6 +73,14 @@ final class SecretKeeper: Sendable {
         if update.isCurrent, wanted.withLock({ exchange(&$0, with: next) }) != next { reconciler.request() }
     }
 
+    /// The cluster has a new CA.
+    func reconsider() { reconciler.request() }
+
+    func take(handed secret: Secret) {
+        handed.withLock { $0 = secret }
+        reconciler.request()
+    }
+
     func answer(_ question: RotationQuestion) async throws(BastionError) -> RotationStatus {
         switch question {
         case .status: break
@@ -85,10 +97,10 @@ final class SecretKeeper: Sendable {
         var status: RotationStatus = RotationStatus()
         status.generation = state.secrets?.generation ?? 0
         status.canResume = state.canResumeRotation
-        status.configuredDigests = MemberSecrets.load(for: configuration).configured(in: configuration).map(MemberSecrets.digest)
+        status.configuredDigests = MemberSecrets.load(for: configuration).retiring(in: configuration).map(MemberSecrets.digest)
         status.usesCertificates = configuration.raft.tls != nil
-        status.canReplaceToken = configuration.api.authTokenFile.map(Files.isWritable) ?? false
-        status.tokenDigest = configuration.api.authToken.map(MemberSecrets.digest)
+        status.canReplaceToken = true
+        status.tokenDigest = configuration.apiToken.map(MemberSecrets.digest)
         status.trustedAuthorities = Files.text(of: configuration.ownCertificates.authorities)
         status.newestAuthority = state.authority?.certificate
         return status
@@ -96,19 +108,23 @@ final class SecretKeeper: Sendable {
 
     /// The directory belongs to root, so the file is overwritten in place. It is never empty, and one short write is not torn.
     private func replaceToken(by token: Secret) throws(BastionError) {
-        let (path, line): (String, [UInt8]) = (live.configuration.api.authTokenFile ?? "", Array((token.revealed + "\n").utf8))
+        let configuration: NodeConfiguration = live.configuration
+        guard let configured = configuration.api.authToken else { return }
+        guard let path = configuration.api.authTokenFile, Files.isWritable(path) else {
+            return try change { $0.replace(configured: configured, by: token) }
+        }
+        let line: [UInt8] = Array((token.revealed + "\n").utf8)
         guard let file = OpenFile(path, flags: O_WRONLY), file.write(line, at: 0), file.truncate(to: line.count), file.flush() else {
             throw DurableFiles.failure("could not write", path)
         }
     }
 
     private func keep() async throws(BastionError) {
-        guard let wanted = wanted.withLock({ $0 }) else { return }
         let configuration: NodeConfiguration = live.configuration
-        let stored: MemberSecrets = MemberSecrets.load(for: configuration)
-        var next: MemberSecrets = stored
-        next.update(from: configuration, state: wanted.secrets)
-        try store(next, replacing: stored)
+        if let secret = handed.withLock({ $0.take() }) { try change { ($0.rotated, $0.tokens) = ([secret], []) } }
+        guard let wanted = wanted.withLock({ $0 }) else { return }
+        let authority: ClusterAuthority? = await driver.look { $0.state.authority }
+        try change { $0.update(from: configuration, state: wanted.secrets, authority: authority) }
         if wanted.secrets != adopted.withLock({ $0 }) {
             if let passwords = wanted.secrets?.passwords {
                 try await server?.adopt(
@@ -117,38 +133,39 @@ final class SecretKeeper: Sendable {
             }
             adopted.withLock { $0 = wanted.secrets }
         }
-        // Rotated secrets without a rotation in the state are from a restore, or from a cluster that this node has left.
-        let hasLeftovers: Bool = next.tokens.count > 1 || (wanted.secrets == nil && !next.rotated.isEmpty)
-        guard hasLeftovers, let own = configuration.ownClusterSecret, next.tokens.contains(own), await allMembersAccept(own) else { return }
-        var reduced: MemberSecrets = wanted.secrets == nil ? MemberSecrets() : next
-        reduced.tokens = [own]
-        try store(reduced, replacing: next)
+        let stored: MemberSecrets = MemberSecrets.load(for: configuration)
+        let awaitsNodes: Bool = await driver.look { $0.state.sortedNodes.contains(where: \.isFormerMember) }
+        guard wanted.secrets == nil, authority != nil, stored.withoutFormer(in: configuration, awaitsNodes: awaitsNodes) != stored,
+            let own = configuration.raft.secret ?? stored.rotated.first, stored.accepted(with: configuration).contains(own),
+            await allMembersAccept(own)
+        else { return }
+        try change { $0 = $0.withoutFormer(in: configuration, awaitsNodes: awaitsNodes) }
         log(NodeEvent(.info, "secrets.former_dropped", "every member has this node's cluster secret: former ones are no longer accepted"))
     }
 
     /// Safety: the file comes first. A node that used a secret which it lacks after a restart would be cut off.
-    private func store(_ secrets: MemberSecrets, replacing old: MemberSecrets) throws(BastionError) {
+    private func change(_ body: (inout MemberSecrets) -> Void) throws(BastionError) {
         let configuration: NodeConfiguration = live.configuration
-        if secrets != old { try secrets.save(for: configuration) }
-        let wasReloaded: Bool = needsKeys.exchange(false, ordering: .relaxed)
-        guard configuration.raft.tls == nil, wasReloaded || secrets.accepted(with: configuration) != old.accepted(with: configuration)
-        else {
-            return
+        try file.withLock { (_) throws(BastionError) in
+            let old: MemberSecrets = MemberSecrets.load(for: configuration)
+            var secrets: MemberSecrets = old
+            body(&secrets)
+            if secrets != old { try secrets.save(for: configuration) }
+            guard needsKeys.exchange(false, ordering: .relaxed) || secrets != old, configuration.raft.tls == nil else { return }
+            try transport.protect(with: secrets.keys(with: configuration))
         }
-        try transport.protect(with: configuration.memberKeys)
     }
 
     private func allMembersAccept(_ secret: Secret) async -> Bool {
         let state: ClusterState = await driver.look { $0.state }
         let configuration: NodeConfiguration = live.configuration
-        let others: [NodeRecord] = state.sortedNodes.filter { $0.name != configuration.node.name }
-        // A member that still takes connections without proof would answer to any secret.
-        guard state.canReplicateSecrets, state.barrier == nil, configuration.raft.tls == nil else { return false }
+        let others: [NodeRecord] = state.memberNodes.filter { $0.name != configuration.node.name }
+        guard state.barrier == nil, configuration.raft.tls == nil else { return false }
         do throws(BastionError) {
             let prober: PeerTransport = try BootstrapCheck(configuration: configuration).makeTransport()
             var accepts: Bool = true
             do throws(BastionError) {
-                try prober.protect(with: MemberKeys(secret: Array(secret.revealed.utf8)))
+                try prober.protect(with: MemberKeys(secrets: [secret]))
                 for other in others { _ = try await prober.probe(host: other.host, port: other.raftPort, timeout: .seconds(2)) }
             } catch {
                 accepts = false

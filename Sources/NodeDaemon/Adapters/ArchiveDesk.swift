@@ -64,11 +64,12 @@ final class ArchiveDesk: Sendable {
                 }
                 return agreement
             }, now: .now)
-        return try write(try contents.prepared())
+        return try write(try contents.prepared(), hasFreeText: request.keepsFreeText == true)
     }
 
-    private func write(_ prepared: BackupContents.Prepared) throws(BastionError) -> BuiltArchive {
-        let spool = Spool(folder: folder)
+    private func write(_ prepared: BackupContents.Prepared, hasFreeText: Bool) throws(BastionError) -> BuiltArchive {
+        // Safety: free text stays off the disk until it is encrypted.
+        let spool = Spool(folder: folder, memoryLimit: hasFreeText ? .max : Spool.memoryLimit)
         try ArchiveWriter.write(prepared) { (piece) throws(BastionError) in try spool.append(piece) }
         let position = Mutex<Int64>(0)
         return BuiltArchive(name: prepared.manifest.archiveName, size: UInt64(spool.size), sha256: spool.sha256) {

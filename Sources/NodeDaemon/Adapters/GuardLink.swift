@@ -289,7 +289,9 @@ package final class GuardLink: @unchecked Sendable {
     /// The guard is asked every 100 ms; one that is silent at `fenceAt` is killed with its server.
     private func watch() {
         guard !isStopped, let client, let status, status.token != nil, let deadline = status.deadline,
-            deadline.since(SystemClock.now()) <= GuardLink.askBefore
+            deadline.since(SystemClock.now()) <= GuardLink.askBefore,
+            // LE16: a shutdown without sessions may outlast the lease.
+            status.state != .stopping || status.mayBeWritable
         else { return }
         client.send(.ping)
         unansweredPings += 1

@@ -2,6 +2,7 @@ import AccessRules
 import ClusterModel
 import ConfigFiles
 import Dispatch
+import FailoverCore
 import FoundationEssentials
 import Glibc
 import Guard
@@ -29,6 +30,7 @@ final class ProxyAdapter: Sendable {
         let reporter: ProxyReporter = ProxyReporter(submit: submit)
         (self.live, self.access, self.reporter) = (live, access, reporter)
         let node: NodeConfiguration.Node = live.configuration.node
+        let roles: RoleLookup = RoleLookup(servers: { access.serverNames }, read: { await access.credentials(of: $0, on: $1) })
         let services: ProxySupervisor.Services = ProxySupervisor.Services(
             spawn: { socketPath in
                 let arguments: [String] = ProxyArguments.arguments(
@@ -39,14 +41,14 @@ final class ProxyAdapter: Sendable {
                     logFile: node.stateDirectory + "/proxy.log"
                 ).detach()
             },
-            lookUpRole: { await ProxyAdapter.lookUp($0, in: access) },
+            lookUpRole: { await roles.credentials(for: $0) },
             grantSlots: { await access.grantSlots($0) },
             readCommits: { await access.readCommits($0) },
             onEvent: { event, count in
                 metrics.note(event, count: count)
                 switch event {
                 case .refused(let refusal): access.note(refusal, count: count)
-                case .reached(let stage): reporter.update { $0.stage = stage }
+                case .reached(let stage): reporter.update { $0.note(stage) }
                 case .moved: log(NodeEvent(.info, "proxy.sessions_moved", "sessions moved to the new primary", ["sessions": "\(count)"]))
                 case .notMoved(let reason):
                     let fields: [String: String] = ["sessions": "\(count)"]
@@ -103,20 +105,6 @@ final class ProxyAdapter: Sendable {
         }
     }
 
-    /// The server's node may be restarting its daemon, so it is asked for a while before a replica answers in its place.
-    private static func lookUp(_ question: RoleQuestion, in access: AccessDirectory) async -> RoleCredentials? {
-        let began: ContinuousClock.Instant = .now
-        while began.duration(to: .now) < .seconds(7) {
-            if let credentials = await access.credentials(of: question.role, on: question.server) { return credentials }
-            for node in access.serverNames
-            where node != question.server && question.acceptsReplica && began.duration(to: .now) > .seconds(3) {
-                if let credentials = await access.credentials(of: question.role, on: node) { return credentials }
-            }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { break }
-        }
-        return nil
-    }
-
     /// The unit copies the program when the daemon stops, which keeps its size and time but not its inode.
     private static var build: String {
         let status: FileStatus? = HostProcess.ownProgramStatus
@@ -149,7 +137,7 @@ extension NodeConfiguration {
         settings.maxSessions = proxy.maxSessions ?? ProxyCapacity.sessions
         (settings.connectTimeout, settings.drainTimeout) = (proxy.connectTimeout, proxy.drainTimeout)
         settings.deadServerTimeout = proxy.deadServerTimeout
-        settings.replicaMaxAge = proxy.replicaMaxAge == .zero ? nil : proxy.replicaMaxAge
+        settings.replicaMaxAge = policySettings.replicaMaxAge
         (settings.switchoverDrainTimeout, settings.movesSessions) = (proxy.switchoverDrainTimeout, proxy.movesSessions)
         var moves: MoveOptions = MoveOptions()
         (moves.roles, moves.databases) = (proxy.movedRoles, proxy.movedDatabases)
@@ -162,6 +150,7 @@ extension NodeConfiguration {
         (settings.tlsMode, settings.loadBalancers) = (proxy.tlsMode, proxy.loadBalancers)
         let generated: TLSContext.Identity = TLSContext.Identity(certificate: ownCertificates.certificate, key: ownCertificates.key)
         settings.tlsFiles = .init(identity: proxyIdentity ?? serverIdentity ?? generated, clusterAuthorities: ownCertificates.authorities)
+        settings.tlsFiles?.nodeIdentity = generated
         return settings
     }
 

@@ -53,7 +53,11 @@ extension Daemon {
         let joins = start.joins && !start.rejoins
         let ready = Task { await self.announceReady(joins: joins) }
         let join = start.joins ? JoinRequest(configuration, rejoins: start.rejoins, watch: memberWatch) : nil
-        let joining = Task { () -> Void in await join?.run(self.transport, self.driver, self.effects) }
+        let joining = Task { () -> Void in
+            guard await join?.run(self.transport, self.driver, self.effects) == true, joins else { return }
+            ready.cancel()
+            await self.announceReady(joins: false)
+        }
         var outcome = await signals.wait { self.reload() }
         gateway.desk.enter(phase: .stopping)
         if case .fatal(let error) = outcome, error.code == .removed, await memberWatch.hasLaterMemberID() {

@@ -71,7 +71,7 @@ package final class Daemon: Sendable {
         try GenerationFile(path: configuration.node.generationFile).check(store)
         if start.bootstraps { try Daemon.bootstrap(store) }
         // A new cluster does not inherit the secrets of one that this machine belonged to.
-        if start.bootstraps { try MemberSecrets().save(for: configuration) }
+        if start.bootstraps { try MemberSecrets.founding(configuration).save(for: configuration) }
         let files = MembershipFiles(configuration: configuration)
         try files.clearAction()
         let identity = store.identity
@@ -187,13 +187,20 @@ package final class Daemon: Sendable {
                 storeBackup: { (options) async throws(BastionError) in
                     try await AllNodesBackup.storeOnThisNode(options: options, configurationPath: path)
                 },
+                listBackups: { (includesAll) async throws(BastionError) in
+                    try await BackupListing.onThisNode(includesAll: includesAll, configurationPath: path)
+                },
+                listDataBackups: { [postgres] (rereads) async throws(BastionError) in
+                    guard let postgres else { throw BastionError(.preconditionFailed, "this node has no PostgreSQL") }
+                    return try await postgres.server.dataBackups(rereads: rereads)
+                },
                 inspect: { [driver, postgres, access] (inspection, metadata) async throws(BastionError) in
                     try await NodeInspector(driver: driver, postgres: postgres, access: access).answer(inspection, metadata)
                 }))
         effects.connect(
             storage: storage, transport: transport, proxy: proxy.supervisor, postgres: postgres, guardLink: guardLink,
             address: address, driver: driver, peers: peers, signals: signals, certificates: certificates)
-        peers.connect(transport: transport, gateway: gateway, postgres: postgres?.server)
+        peers.connect(transport: transport, gateway: gateway, postgres: postgres?.server, secrets: access.secrets)
     }
 
     /// K06: a one-voter cluster, only in a directory without state.
@@ -215,11 +222,13 @@ package final class Daemon: Sendable {
         input.postInit = postInit
         input.proxyPort = configuration.proxy.primaryPort.number
         let server = PostgresServer(input)
+        let subscriptions: SubscriptionKeeper = SubscriptionKeeper(input: input) { effects.log($0.logged) }
         var guardArguments = configuration.guardArguments
         guardArguments.clusterID = cluster
         let link = PostgresLink(
             server: server, submit: submit,
             onCheck: { check in
+                subscriptions.startIfDue(facts: check.facts)
                 guard health.note(check, milliseconds: wallClockMilliseconds()) else { return }
                 metrics.note(check)
                 guard let cause = check.facts.outage else { return }

@@ -92,7 +92,9 @@ package final class EffectRouter: EffectPerformer {
             p.peers.setMembers(endpoints)
             p.postgres?.admit(Set(endpoints.map(\.host)).sorted()) { self.log($0) }
             Task { [driver = p.driver, peers = p.peers] in await peers.refreshAdmission(from: driver) }
-        case .authority(let authority): p.certificates.adopt(authority)
+        case .authority(let authority):
+            p.certificates.adopt(authority)
+            access.withLock { $0 }?.secrets.reconsider()
         case .access(let update): access.withLock { $0 }?.apply(update)
         case .saveSnapshot(let snapshot, let index): p.storage.save(snapshot, compactBefore: index)
         case .reply, .readConfirmed: break

@@ -29,9 +29,11 @@ package struct JoinRequest: Sendable {
     }
 
     /// Ends when this node is a member, or its task is cancelled.
-    package func run(_ transport: PeerTransport, _ driver: NodeDriver, _ effects: EffectRouter) async {
+    ///
+    /// - Returns: Whether it was refused as a removed node, which only an operator can add.
+    package func run(_ transport: PeerTransport, _ driver: NodeDriver, _ effects: EffectRouter) async -> Bool {
         let name = configuration.node.name
-        guard let id = RequestID("join-\(UInt32.random(in: 1 ... .max))") else { return }
+        guard let id = RequestID("join-\(UInt32.random(in: 1 ... .max))") else { return false }
         let request = ClusterRequest.addPeer(
             name: name, host: configuration.node.address.text, port: configuration.raft.bindPort.number, learnerOnly: false)
         let metadata = RequestMetadata(requestID: id, actor: "node \(name)", reason: reason)
@@ -51,8 +53,10 @@ package struct JoinRequest: Sendable {
                     effects.log(NodeEvent(.info, event, told))
                 }
             }
-            do { try await Task.sleep(for: .seconds(1)) } catch { return }
+            if case .failure(let error) = outcome, RemovedNodes.isRefusal(error) { return true }
+            do { try await Task.sleep(for: .seconds(1)) } catch { return false }
         }
+        return false
     }
 
     /// One member after the other. Only the leader takes a node in, and that may be a member that nobody named.
@@ -71,6 +75,7 @@ package struct JoinRequest: Sendable {
                 return .success(reply)
             } catch {
                 last = error
+                if RemovedNodes.isRefusal(error) { break }
                 if error.code == .notLeader { places += await members(knownTo: place, metadata, transport) }
             }
         }

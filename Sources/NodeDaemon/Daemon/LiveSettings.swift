@@ -19,11 +19,16 @@ package final class LiveSettings: Sendable {
 
     private let followers = Mutex<[@Sendable (NodeConfiguration) -> Void]>([])
 
-    package init(_ configuration: NodeConfiguration) { current = Mutex(configuration) }
+    private let apiToken: Mutex<Secret?>
+
+    package init(_ configuration: NodeConfiguration) {
+        current = Mutex(configuration)
+        apiToken = Mutex(configuration.apiToken)
+    }
 
     /// What the daemon runs with now.
     package var configuration: NodeConfiguration { current.withLock { $0 } }
-    var token: [UInt8]? { current.withLock { $0.api.authToken.map { Array($0.revealed.utf8) } } }
+    var token: [UInt8]? { apiToken.withLock { $0.map { Array($0.revealed.utf8) } } }
 
     /// Who reads the certificates again; what it throws leaves everything as it was.
     func onReload(_ body: @escaping @Sendable (NodeConfiguration) throws(BastionError) -> Void) {
@@ -47,6 +52,7 @@ package final class LiveSettings: Sendable {
             return changes
         }
         let now = current.withLock { $0 }
+        apiToken.withLock { $0 = now.apiToken }
         logs.level = LogLine.Level(rawValue: now.log.level.rawValue) ?? .info
         logs.format = LogLine.Format(rawValue: now.log.format.rawValue) ?? .text
         driver.submit(.settingsChanged(now.policySettings))

@@ -207,5 +207,6 @@ extension NodeConfiguration {
         let own = String(decoding: host.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         return [node.address.text, node.name.rawValue, own, "localhost", "127.0.0.1", "::1"] + (vip.map { ["\($0.address)"] } ?? [])
             + proxy.certificateNames
+            + api.bindAddresses.filter { !$0.isWildcard && !$0.isLoopback && "\($0)" != node.address.text }.map(\.description)
     }
 }

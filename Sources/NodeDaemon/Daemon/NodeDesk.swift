@@ -23,6 +23,8 @@ package final class NodeDesk: Sendable {
         var announceAddress: @Sendable () async throws(BastionError) -> String
         var diagnose: @Sendable ([DiagnosisTopic]) async -> NodeDiagnosis
         var storeBackup: @Sendable ([String]) async throws(BastionError) -> String
+        var listBackups: @Sendable (Bool) async throws(BastionError) -> String
+        var listDataBackups: @Sendable (Bool) async throws(BastionError) -> DataInventory
         var inspect: @Sendable (Inspection, RequestMetadata) async throws(BastionError) -> InspectionReply
     }
 
@@ -67,6 +69,8 @@ package final class NodeDesk: Sendable {
         case .incarnation: return .text(services.incarnation)
         case .announceAddress: return .done(try await services.announceAddress())
         case .storeBackup(let options): return .text(try await services.storeBackup(options))
+        case .listBackups(let includesAll): return .text(try await services.listBackups(includesAll))
+        case .listDataBackups(let rereads): return .dataBackups(try await services.listDataBackups(rereads))
         case .diagnose(let topics): return .diagnosis(await services.diagnose(topics))
         }
     }

@@ -115,7 +115,6 @@ struct NodeInspection: Sendable {
             let seconds = (clock.now - start).inSeconds
             result.seconds = seconds
             result.version = hello.version
-            result.isProven = transport.provenMembers.contains(hello.memberID)
             if let expected = target.name, hello.nodeName != expected {
                 result.error = "node \(hello.nodeName) answers there"
             }
@@ -132,7 +131,7 @@ struct NodeInspection: Sendable {
     // MARK: Server
 
     private static let settings = [
-        "wal_level", "max_wal_senders", "fsync", "full_page_writes", "wal_log_hints", "hot_standby", "archive_mode",
+        "wal_level", "effective_wal_level", "max_wal_senders", "fsync", "full_page_writes", "wal_log_hints", "hot_standby", "archive_mode",
     ]
 
     /// P21: a real connection as configured, and what the server tells over its own socket.

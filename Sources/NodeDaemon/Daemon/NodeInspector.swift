@@ -42,6 +42,10 @@ struct NodeInspector: Sendable {
         case .access(let question):
             return .access(try await AccessDesk(driver: driver, directory: access, server: postgres?.server.access).answer(question))
         case .rotation(let question): return .rotation(try await access.secrets.answer(question))
+        case .verify(let order): return .verification(try server().verification(for: order))
+        case .cancelVerification:
+            try server().cancelVerification()
+            return .done
         }
     }
 

@@ -94,9 +94,9 @@ extension NodeMetrics {
         registry.gauge("wal_archive_waiting_files").set(Double(mine?.waitingFiles ?? 0))
         registry.gauge("wal_archive_waiting_seconds").set(Double(mine?.waitingSeconds ?? 0))
         registry.gauge("wal_archive_last_success_timestamp_seconds").set(Double(mine?.lastArchivedAt ?? 0))
-        registry.gauge("data_backup_check_failed").set(mine?.dataBackup?.error != nil)
+        registry.gauge("data_backup_check_failed").set(mine?.dataBackup?.isComplete == false)
         let cluster = DataProtection(view)
-        registry.gauge("data_backup_missing").set(cluster?.backupState == .missing)
+        registry.gauge("data_backup_missing").set(cluster?.problem != nil)
         let finishedAt = cluster?.backupFinishedAt.flatMap { WallTime.seconds(of: $0) }
         registry.gauge("data_backup_last_success_timestamp_seconds").set(finishedAt ?? 0)
     }

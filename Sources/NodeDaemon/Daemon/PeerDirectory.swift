@@ -30,7 +30,6 @@ package final class PeerDirectory: Sendable {
         var knowsLeader = false
         var members: [PeerEndpoint] = []
         var removed: Set<MemberID> = []
-        var requiresProof: Bool = false
         var featureLevel: UInt32 = FeatureLevel.floor
         /// Remembered from before the restart, or learned from the hello of whoever connected here; dropped when the state names
         /// its member.
@@ -42,6 +41,7 @@ package final class PeerDirectory: Sendable {
         var transport: PeerTransport
         var gateway: DaemonGateway
         var postgres: PostgresServer?
+        var secrets: SecretKeeper
     }
 
     package init(configuration: NodeConfiguration, store: StableIdentity, daemon: DaemonIncarnation, reverts: RevertDetector) {
@@ -51,8 +51,7 @@ package final class PeerDirectory: Sendable {
         clusterWide = SharedConfiguration(configuration).text
         inheritedStandbys = MigrationRecord.standbysText(for: configuration)
         var state = State(identity: store)
-        if let cluster = store.clusterID {
-            state.requiresProof = RememberedProof(configuration).isRequired(in: cluster)
+        if store.clusterID != nil {
             for address in RememberedMembers(configuration).load() where address.memberID != store.memberID {
                 state.callers[address.memberID] = address
             }
@@ -60,8 +59,8 @@ package final class PeerDirectory: Sendable {
         self.state = Mutex(state)
     }
 
-    func connect(transport: PeerTransport, gateway: DaemonGateway, postgres: PostgresServer?) {
-        parts.withLock { $0 = Parts(transport: transport, gateway: gateway, postgres: postgres) }
+    func connect(transport: PeerTransport, gateway: DaemonGateway, postgres: PostgresServer?, secrets: SecretKeeper) {
+        parts.withLock { $0 = Parts(transport: transport, gateway: gateway, postgres: postgres, secrets: secrets) }
         update()
     }
 
@@ -129,24 +128,17 @@ package final class PeerDirectory: Sendable {
         state.withLock { AdmissionRule(clusterID: $0.identity.clusterID, removed: $0.removed, featureLevel: $0.featureLevel) }
     }
 
-    /// RA22: whom this node lets in without proof.
-    var plainConnections: PlainConnections {
-        state.withLock { state in
-            guard !state.requiresProof else { return .refused }
-            return state.identity.clusterID == nil ? .toJoin : .fromMembers
-        }
+    /// RA22. Safety: a member that has a cluster secret takes no other from somebody who has only the API token.
+    func take(_ secret: Secret, from hello: PeerHello) -> Bool {
+        guard let keeper = parts.withLock({ $0 })?.secrets, hello.clusterID != nil,
+            clusterID == nil || MemberSecrets.load(for: configuration).rotated.isEmpty
+        else { return false }
+        keeper.take(handed: secret)
+        return true
     }
 
-    /// The members that proved the cluster's secret on every connection.
-    var provenMembers: Set<MemberID> { parts.withLock { $0 }?.transport.provenMembers ?? [] }
-
-    /// Never undone: after a start the state is an older one for a moment, and what was refused stays refused.
-    private func requireProof() {
-        let cluster: ClusterID? = state.withLock { exchange(&$0.requiresProof, with: true) ? nil : $0.identity.clusterID }
-        guard let cluster else { return }
-        parts.withLock { $0 }?.transport.plainConnectionsChanged()
-        RememberedProof(configuration).require(in: cluster)
-    }
+    /// RA22: whoever has the API token can announce an address, so the cluster secret goes only to a registered one.
+    func isRegistered(host: String, port: Int) -> Bool { state.withLock { $0.members.contains { $0.host == host && $0.port == port } } }
 
     func setMembers(_ members: [PeerEndpoint]) {
         state.withLock { state in
@@ -194,13 +186,11 @@ package final class PeerDirectory: Sendable {
 extension PeerDirectory {
     /// After the members changed: who was removed, and what the cluster's state needs.
     func refreshAdmission(from driver: NodeDriver) async {
-        let requiresProof: Bool = await driver.look { node in
+        await driver.look { node in
             let members = Set(node.raft.membership.members.map(\.rawValue))
             let removed = Set(node.state.tombstones.filter { !members.contains($0.rawValue) })
             // Stored on the core's loop: concurrent callers can resume in any order.
             self.state.withLock { ($0.removed, $0.featureLevel) = (removed, max($0.featureLevel, node.state.featureLevel)) }
-            return node.state.requiresProof
         }
-        if requiresProof { requireProof() }
     }
 }

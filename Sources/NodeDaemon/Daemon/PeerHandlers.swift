@@ -17,9 +17,13 @@ struct PeerHandlers: Sendable {
     let effects: EffectRouter
 
     var handlers: TransportHandlers {
-        TransportHandlers(
-            hello: { peers.hello }, admit: { admit($0, $1) }, plain: { peers.plainConnections }, onMessage: { received($1, from: $0) },
-            onRequest: { await answer($1, from: $0) }, onEvent: { note($0) })
+        var handlers: TransportHandlers = TransportHandlers(
+            hello: { peers.hello }, admit: { admit($0, $1) }, onMessage: { received($1, from: $0) },
+            onRequest: { await answer($1, from: $0, isJoining: false) }, onEvent: { note($0) })
+        handlers.onJoiningRequest = { await answer($1, from: $0, isJoining: true) }
+        handlers.onSecret = { peers.take($1, from: $0) }
+        handlers.mayHandSecret = { peers.isRegistered(host: $0, port: $1) }
+        return handlers
     }
 
     private func admit(_ hello: PeerHello, _ purpose: PeerPurpose) -> PeerAdmission {
@@ -61,10 +65,12 @@ struct PeerHandlers: Sendable {
         }
     }
 
-    private func answer(_ bytes: [UInt8], from hello: PeerHello) async -> [UInt8] {
+    private func answer(_ bytes: [UInt8], from hello: PeerHello, isJoining: Bool) async -> [UInt8] {
         let answer: PeerAnswer
         do throws(BastionError) {
-            switch try PeerCoding.decode(PeerQuestion.self, bytes) {
+            let question: PeerQuestion = try PeerCoding.decode(PeerQuestion.self, bytes)
+            try await authorize(question, from: hello, isJoining: isJoining)
+            switch question {
             case .change(let request, let metadata):
                 guard let gateway = peers.gateway else { throw BastionError(.unavailable, "the daemon is starting") }
                 answer = .reply(try await gateway.local(request, metadata))
@@ -92,6 +98,19 @@ struct PeerHandlers: Sendable {
         return PeerCoding.encode(answer)
     }
 
+    /// RA22: the API token lets a node find the Raft leader and ask to join. RA11: a removed node cannot add itself.
+    private func authorize(_ question: PeerQuestion, from hello: PeerHello, isJoining: Bool) async throws(BastionError) {
+        switch question {
+        case .change(.addPeer(let name, let host, let port, _), _):
+            let refusal: BastionError? = await driver.look { node in
+                !isJoining && node.isRegistered(hello.memberID) ? nil : node.state.removed?.refusal(of: name, host: host, port: port)
+            }
+            if let refusal { throw refusal }
+        case .ask(.view, _): break
+        default: if isJoining { throw BastionError(.forbidden, "this request needs the cluster secret") }
+        }
+    }
+
     /// AG23: only a registered member is told the passwords.
     private func secrets(for member: MemberID) async throws(BastionError) -> PostgresSecrets {
         guard await driver.look({ $0.isRegistered(member) }) else {
@@ -117,11 +136,9 @@ struct PeerHandlers: Sendable {
         switch event {
         case .connected(let member, let lane):
             peers.noteConnected(member)
-            driver.submit(.peersProven(peers.provenMembers))
             guard lane == .urgent else { return }
             effects.log(NodeEvent(.debug, "peer.connected", "connected to a peer", ["member": member.short]))
         case .disconnected(let member, let lane):
-            driver.submit(.peersProven(peers.provenMembers))
             guard lane == .urgent else { return }
             effects.log(NodeEvent(.debug, "peer.disconnected", "a peer's connection ended", ["member": member.short]))
         case .refused(let from, let error):

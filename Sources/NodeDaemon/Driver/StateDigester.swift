@@ -9,7 +9,7 @@ enum StateDigester {
     private static let queue = DispatchQueue(label: "pgbastion.digest", qos: .utility)
 
     /// nil: it cannot be encoded.
-    static func encode(_ state: ClusterState, then report: @escaping @Sendable ([UInt8]?) -> Void) {
+    static func encode(_ state: SnapshotContent, then report: @escaping @Sendable ([UInt8]?) -> Void) {
         queue.async {
             do { report(try StateCodec.encode(state)) } catch { report(nil) }
         }

@@ -128,13 +128,14 @@ final class HookDesk: Sendable {
             log(NodeEvent(.warning, "hook.skipped", "\(call.action.rawValue) is skipped: another change superseded it", fields))
             return .ended("another change superseded it")
         }
+        let redactor: Redactor = Redactor(words: FreeText.words(ofArguments: hooks.arguments(of: call.action)))
         let end: HookProgram.End
         do throws(BastionError) {
             let program = try HookProgram(arguments, environment: environment)
             places.withLock { $0[place, default: Occupation()].program = program }
             if !isLatest(number, place) { program.end("another change came") }
             log(NodeEvent(.info, "hook.started", "\(call.action.rawValue) runs", fields.merging(["pid": "\(program.pid)"]) { a, _ in a }))
-            end = program.wait(within: limit) { self.log(NodeEvent(.info, "hook.output", $0, fields)) }
+            end = program.wait(within: limit) { self.log(NodeEvent(.info, "hook.output", redactor.redact(text: $0), fields)) }
             places.withLock { $0[place]?.program = nil }
         } catch {
             log(NodeEvent(.error, "hook.failed", error.message, fields.merging(["detail": error.detail ?? ""]) { a, _ in a }))

@@ -2,11 +2,6 @@ import ClusterModel
 
 /// The questions that the `hba` commands put to the nodes.
 struct AccessQueries {
-    struct Cluster {
-        var rules: AccessRulesRecord?
-        var isEnforced: Bool
-    }
-
     /// Limit: a node waits 10 s for its own server.
     private static let limit: Duration = .seconds(15)
 
@@ -26,9 +21,9 @@ struct AccessQueries {
         return answer
     }
 
-    func cluster() async throws(BastionError) -> Cluster {
-        guard case .cluster(let rules, let isEnforced) = try await ask(view.node, .cluster) else { throw mismatch(.cluster) }
-        return Cluster(rules: rules, isEnforced: isEnforced)
+    func clusterRules() async throws(BastionError) -> AccessRulesRecord? {
+        guard case .cluster(let rules, _) = try await ask(view.node, .cluster) else { throw mismatch(.cluster) }
+        return rules
     }
 
     func mismatch(_ question: AccessQuestion) -> BastionError { NodeReply.mismatch(.inspect(.access(question))) }
@@ -52,9 +47,9 @@ struct AccessQueries {
     /// Waits for the data nodes, if the caller waits.
     ///
     /// - Returns: A warning for each that has not applied the change.
-    func awaitNodes(version: UInt64, isEnforced: Bool?) async -> [String] {
+    func awaitNodes(version: UInt64) async -> [String] {
         guard context.waitLimit != nil else { return [] }
-        let request: NodeRequest = .inspect(.access(.apply(version: version, isEnforced: isEnforced)))
+        let request: NodeRequest = .inspect(.access(.apply(version: version)))
         return await context.askAll(dataNodes, request, limit: AccessQueries.limit).compactMap { node, answer in
             if case .failure(let error) = answer { "\(node) has not applied the change yet: \(error.message)" } else { nil }
         }

@@ -66,7 +66,7 @@ package enum HBASetOperation: CatalogueOperation {
         let text: AccessText = AccessText(hba: operatorText(of: rules), ident: input.ident.map(operatorText))
         let request: ClusterRequest = .setAccessRules(text, expectedVersion: input.expectedVersion.map { UInt64(clamping: $0) })
         let queries: AccessQueries = await AccessQueries(in: context)
-        let version: UInt64 = try await queries.cluster().rules?.version ?? 0
+        let version: UInt64 = try await queries.clusterRules()?.version ?? 0
         // No server's files are touched for a change that the leader would refuse.
         let rehearsal: ClusterReply = try await context.rehearsing.submit(request)
         var output: HBAChangeOutput = HBAChangeOutput(reply: rehearsal, version: version)
@@ -76,7 +76,7 @@ package enum HBASetOperation: CatalogueOperation {
         output.plan = nil
         output.version = version + 1
         output.summary = "\(reply.summary) (version \(output.version))"
-        output.warnings += await queries.awaitNodes(version: output.version, isEnforced: nil)
+        output.warnings += await queries.awaitNodes(version: output.version)
         return output
     }
 
@@ -138,39 +138,8 @@ package enum HBAUnsetOperation: CatalogueOperation {
         examples: ["pgbastion hba unset --yes"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> HBAChangeOutput {
-        let version: UInt64 = try await AccessQueries(in: context).cluster().rules?.version ?? 0
+        let version: UInt64 = try await AccessQueries(in: context).clusterRules()?.version ?? 0
         let reply: ClusterReply = try await context.submit(.setAccessRules(nil, expectedVersion: nil))
         return HBAChangeOutput(reply: reply, version: reply.alreadySo || context.dryRun ? version : version + 1)
-    }
-}
-
-/// `hba.enforce`: makes the proxies refuse what a direct connection would be refused.
-package enum HBAEnforceOperation: CatalogueOperation {
-    package struct Input: Codable, Sendable {
-        package var off: Bool?
-    }
-
-    package static let definition: OperationDefinition = OperationDefinition(
-        name: "hba.enforce", summary: "make the proxies apply the access rules to each client's own address",
-        discussion: """
-            New clusters enforce their rules from the start. In an upgraded cluster, see `pgbastion hba refusals` first: those clients \
-            will be refused. Open sessions are not affected. Needs an `admin` token.
-            """,
-        parameters: [ParameterDefinition(name: "off", kind: .flag, help: "only report who would be refused")],
-        risk: .disruptive, scope: .leader, errorCodes: [.preconditionFailed, .noLeader, .locked],
-        examples: ["pgbastion hba enforce --dry-run", "pgbastion hba enforce --off --yes"])
-
-    package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> HBAChangeOutput {
-        let isOn: Bool = input.off != true
-        let queries: AccessQueries = await AccessQueries(in: context)
-        let version: UInt64 = try await queries.cluster().rules?.version ?? 0
-        var output: HBAChangeOutput = HBAChangeOutput(reply: try await context.submit(.enforceAccessRules(isOn)), version: version)
-        if !context.dryRun {
-            output.warnings = await queries.awaitNodes(version: version, isEnforced: isOn)
-        } else if isOn, !output.alreadySo {
-            let affected: [HBARefusalsOperation.Output.Row] = try await HBARefusalsOperation.perform(.init(), in: context).refusals
-            output.plan?.steps += affected.filter { !$0.refused }.prefix(20).map { "note: will be refused: \(VisibleText.line($0.reason))" }
-        }
-        return output
     }
 }

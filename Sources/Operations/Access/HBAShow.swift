@@ -15,6 +15,7 @@ package enum HBAShowOperation: CatalogueOperation {
         /// null: the cluster has no such file.
         @Nullable package var rules: String?
         package var version: UInt64
+        /// Always true from 1.3.0 on.
         package var enforced: Bool
         @Nullable package var updatedAt: String?
         @Nullable package var updatedBy: String?
@@ -23,7 +24,7 @@ package enum HBAShowOperation: CatalogueOperation {
         package var text: String {
             guard let rules else { return "the cluster has no \(file): each node keeps its own; see `pgbastion hba show --node NODE`" }
             let source: String = node.map { "in force on \($0)" } ?? "version \(version)"
-            let heading: String = "\(HBAShowOperation.headingPrefix)\(file), \(source); \(enforced ? "" : "not ")enforced at the proxies"
+            let heading: String = "\(HBAShowOperation.headingPrefix)\(file), \(source)"
             let lines: [Substring] = rules.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
             return
                 ([heading]
@@ -45,8 +46,8 @@ package enum HBAShowOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         let queries: AccessQueries = await AccessQueries(in: context)
-        let cluster: AccessQueries.Cluster = try await queries.cluster()
-        var text: AccessText? = cluster.rules?.text
+        let record: AccessRulesRecord? = try await queries.clusterRules()
+        var text: AccessText? = record?.text
         if let node = input.node {
             let question: AccessQuestion = .compare(nil, asksServer: false)
             guard case .comparison(let found) = try await queries.ask(node, question) else { throw queries.mismatch(question) }
@@ -58,8 +59,8 @@ package enum HBAShowOperation: CatalogueOperation {
         return Output(
             node: input.node, file: input.ident == true ? "pg_ident.conf" : "pg_hba.conf",
             rules: input.ident == true ? text?.ident : text?.hba,
-            version: cluster.rules?.version ?? 0, enforced: cluster.isEnforced,
-            updatedAt: cluster.rules.map { WallTime.text(milliseconds: $0.updatedAt) }, updatedBy: cluster.rules?.updatedBy)
+            version: record?.version ?? 0, enforced: true,
+            updatedAt: record.map { WallTime.text(milliseconds: $0.updatedAt) }, updatedBy: record?.updatedBy)
     }
 }
 
@@ -96,7 +97,7 @@ package enum HBADiffOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         let queries: AccessQueries = await AccessQueries(in: context)
-        let hasRules: Bool = try await queries.cluster().rules?.text != nil
+        let hasRules: Bool = try await queries.clusterRules()?.text != nil
         var output: Output = Output(reference: nil, differences: [], problems: [], unreachable: [])
         var found: [NodeName: RuleComparison] = [:]
         for (node, result) in await queries.compare(with: nil, asksServer: false).sorted(by: { $0.key < $1.key }) {
@@ -110,7 +111,7 @@ package enum HBADiffOperation: CatalogueOperation {
             else {
                 continue
             }
-            output.differences += RuleDifference.between(wanted, present, on: node)
+            output.differences += RuleDifference.between(wanted.withoutDuplicates, present.withoutDuplicates, on: node)
         }
         return output
     }

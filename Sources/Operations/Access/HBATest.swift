@@ -75,14 +75,13 @@ package enum HBATestOperation: CatalogueOperation {
         guard case .test(let answer) = try await queries.ask(node, question) else { throw queries.mismatch(question) }
         var warnings: [String] = answer.proxyNotes ?? []
         if input.noTls != true, !answer.serverOffersTLS { warnings.append("\(node) does not offer TLS: this is for a client without it") }
-        if try await !queries.cluster().isEnforced { warnings.append("the proxies do not enforce this; see `pgbastion hba enforce`") }
         return Output(
             node: node, admitted: answer.method != nil, method: answer.method, refusal: answer.refusal, rule: answer.rule,
             place: answer.place, warnings: warnings)
     }
 }
 
-/// `hba.refusals`: whom the proxies have refused, or would have.
+/// `hba.refusals`: whom the proxies have refused.
 package enum HBARefusalsOperation: CatalogueOperation {
     package struct Input: Codable, Sendable {}
 
@@ -91,7 +90,7 @@ package enum HBARefusalsOperation: CatalogueOperation {
             package var address: String
             package var user: String
             package var database: String
-            /// false: it was let through, because the cluster did not enforce its rules.
+            /// false: a proxy of 1.2.0 has let it through.
             package var refused: Bool
             package var count: Int
             package var lastAt: String
@@ -108,7 +107,7 @@ package enum HBARefusalsOperation: CatalogueOperation {
         package var wideText: String { table(isWide: true) }
 
         private func table(isWide: Bool) -> String {
-            guard !refusals.isEmpty else { return "no client was refused, or would have been, since the daemons started" }
+            guard !refusals.isEmpty else { return "no client was refused since the daemons started" }
             var table: TextTable = TextTable()
             table.add(["ADDRESS", "USER", "DATABASE", "OUTCOME", "COUNT", "LAST"] + (isWide ? ["PROXIES", "REASON"] : []))
             for row in refusals {
@@ -121,7 +120,7 @@ package enum HBARefusalsOperation: CatalogueOperation {
     }
 
     package static let definition: OperationDefinition = OperationDefinition(
-        name: "hba.refusals", summary: "list the clients that the proxies refused, or would refuse",
+        name: "hba.refusals", summary: "list the clients that the proxies refused",
         discussion: "Each node remembers its 512 most recent ones since its daemon started. `-o wide` adds the reason.",
         examples: ["pgbastion hba refusals", "pgbastion hba refusals -o wide"])
 

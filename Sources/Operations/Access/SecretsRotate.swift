@@ -20,7 +20,7 @@ package enum SecretsRotateOperation: CatalogueOperation {
         /// For clients, in PEM: the new CA, and those that were trusted before.
         package var authority: String?
         package var formerAuthorities: String?
-        /// With the parameter of this name: the new API token, and the SHA-256 of the old ones.
+        /// The new API token, and the SHA-256 of the old ones.
         package var apiToken: String?
         package var formerTokenDigests: [String]?
 
@@ -29,29 +29,26 @@ package enum SecretsRotateOperation: CatalogueOperation {
     }
 
     package static let definition: OperationDefinition = OperationDefinition(
-        name: "secrets.rotate", summary: "replace the cluster secret, the service roles' passwords and the CA",
+        name: "secrets.rotate", summary: "replace the cluster secret, the API token, the service roles' passwords and the CA",
         discussion: """
             Locks removed nodes out, without a failover and without interrupting replication. Every member must answer. If the command \
-            is interrupted, the cluster works with both sets of secrets; run it again to finish. The API token changes only with `api_token`; the old one \
-            no longer serves as the cluster secret in either case. The contexts on this machine get the new CA and the new token. Other \
+            is interrupted, the cluster works with both sets of secrets; run it again to finish. \
+            The contexts on this machine get the new CA and the new token. Other \
             clients that verify certificates need the new CA: with `prepare` the command stops while both CAs are valid. Needs an \
             `admin` token.
             """,
         parameters: [
             ParameterDefinition(name: "prepare", kind: .flag, help: "stop before the old cluster secret and CA become invalid"),
-            ParameterDefinition(name: "api_token", kind: .flag, help: "also replace the API token in every node's api.auth_token_file"),
+            ParameterDefinition(name: "api_token", kind: .flag, help: "no effect: the API token is always replaced"),
         ],
         risk: .disruptive, scope: .leader,
         checks: ["members.reachable", "members.proven", "one_primary", "no_operation_in_progress"],
         isIdempotent: false, errorCodes: [.preconditionFailed, .incomplete, .noLeader, .locked],
         examples: [
-            "pgbastion secrets rotate --dry-run", "pgbastion secrets rotate --prepare --yes", "pgbastion secrets rotate --api-token --yes",
+            "pgbastion secrets rotate --dry-run", "pgbastion secrets rotate --prepare --yes", "pgbastion secrets rotate --yes",
         ])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
-        guard input.prepare != true || input.apiToken != true else {
-            throw BastionError(.usage, "--prepare and --api-token cannot be combined", hint: "add --api-token when you finish the rotation")
-        }
         let view: ClusterView = await context.gateway.view()
         let members: [NodeName] = view.memberNames
         let answers: Answers = await ask(.status, of: members, in: context)
@@ -66,14 +63,15 @@ package enum SecretsRotateOperation: CatalogueOperation {
                 "members.reachable", "every member must take part; \(answers.failures.joined(separator: "; "))",
                 "start that node, or remove it with `pgbastion peer remove NODE`")
         }
-        if input.apiToken == true { try TokenReplacement.check(members: members, statuses: answers.statuses) }
+        let replacesToken: Bool = input.prepare != true && answers.statuses.contains { $0.tokenDigest != nil }
+        if replacesToken { try TokenReplacement.check(members: members, statuses: answers.statuses) }
         let generation: UInt64 = latest.generation + (latest.canResume ? 0 : 1)
         var output: Output = Output(generation: generation, finished: false, summary: "", next: [], plan: nil)
         output.warnings = caveats(view: view, usesCertificates: latest.usesCertificates)
         guard !context.dryRun else {
             plan?.checks.append(PlanCheck("members.reachable", true, or: ""))
             plan?.steps = steps(resumes: latest.canResume, finishes: input.prepare != true)
-            if input.apiToken == true { plan?.steps.append("replace the API token on every node; the old one is refused at once") }
+            if replacesToken { plan?.steps.append("replace the API token on every node; the old one is refused at once") }
             output.plan = plan
             return output
         }
@@ -94,10 +92,7 @@ package enum SecretsRotateOperation: CatalogueOperation {
         output.finished = true
         output.summary = "rotation \(generation) is finished: the old cluster secret, service passwords and CA are no longer accepted"
         output.next = ["give other clients that verify certificates \(authority)"]
-        guard input.apiToken == true else {
-            output.next.append("the API token still works: `pgbastion secrets rotate --api-token` replaces it too")
-            return output
-        }
+        guard replacesToken else { return output }
         let replacement: TokenReplacement = TokenReplacement()
         let failures: [String] = await replacement.install(on: members, in: context)
         (output.apiToken, output.formerTokenDigests) = (replacement.token, Set(answers.statuses.compactMap(\.tokenDigest)).sorted())
@@ -105,8 +100,8 @@ package enum SecretsRotateOperation: CatalogueOperation {
         output.warnings += failures.map { "the old API token still works on \($0)" }
         output.next.append(
             failures.isEmpty
-                ? "give other clients the new API token: it is in api.auth_token_file on every node"
-                : "run `pgbastion secrets rotate --api-token` again")
+                ? "give other clients the new API token: see docs/security.md, \"Rotating secrets\""
+                : "run `pgbastion secrets rotate` again")
         return output
     }
 

@@ -7,11 +7,11 @@ struct TokenReplacement {
 
     /// - Parameter statuses: Of `members`, in the order of their names.
     static func check(members: [NodeName], statuses: [RotationStatus]) throws(BastionError) {
-        let unable: [String] = zip(members.sorted(), statuses).filter { $1.canReplaceToken != true }.map(\.0.rawValue)
+        let unable: [String] = zip(members.sorted(), statuses).filter { $1.canReplaceToken == false }.map(\.0.rawValue)
         guard !unable.isEmpty else { return }
         throw .refusal(
             "api_token.replaceable", "the daemon of \(unable.joined(separator: ", ")) cannot replace its API token",
-            "it needs an api.auth_token_file that the service user may write")
+            "upgrade it, or give it an api.auth_token_file that the service user may write")
     }
 
     /// - Returns: The nodes that still use the old token, each with the reason.

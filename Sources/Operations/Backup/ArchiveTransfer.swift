@@ -14,6 +14,8 @@ package struct ArchiveRequest: Sendable, Hashable, Codable {
     package var includesRunbooks: Bool
     /// Seconds since 1970 instead of the present time (`SOURCE_DATE_EPOCH`).
     package var createdAt: Int64?
+    /// The caller encrypts the archive, so it may hold `FreeText`. This needs role admin; a daemon of 1.2.0 ignores it.
+    package var keepsFreeText: Bool?
 
     package init(
         mode: Mode = .linearizable, series: String = "default", labels: [String: String] = [:], previousID: String? = nil,
@@ -60,4 +62,20 @@ package protocol ArchiveClient: Sendable {
     func record(_ record: BackupRecord, requestID: RequestID) async throws(BastionError)
     /// - Returns: false when the window was claimed before.
     func claim(_ claim: BackupClaim, requestID: RequestID) async throws(BastionError) -> Bool
+}
+
+extension ArchiveClient {
+    /// A token that may not read free text still gets a backup, whose manifest lists what it lacks.
+    package func fetchPermittedArchive(
+        _ request: ArchiveRequest, timeout: Duration, into sink: @escaping @Sendable ([UInt8]) throws(BastionError) -> Void
+    ) async throws(BastionError) -> String {
+        do throws(BastionError) {
+            return try await fetchArchive(request, timeout: timeout, into: sink)
+        } catch {
+            guard error.code == .forbidden, request.keepsFreeText == true else { throw error }
+            var reduced: ArchiveRequest = request
+            reduced.keepsFreeText = nil
+            return try await fetchArchive(reduced, timeout: timeout, into: sink)
+        }
+    }
 }

@@ -33,6 +33,7 @@ package enum BackupOperations {
             its name. Then retention removes what the policy no longer keeps. --stale takes the state of any reachable node,
             --offline that of a stopped daemon's directory. Recognized secrets are redacted. A state backup holds no PostgreSQL data:
             with --data, the primary's node first backs that up with pgBackRest (see backup setup), and other nodes skip.
+            A plain backup on the primary's node does so when a data backup is due, and exits with 7 if only that part fails.
             A location is a directory, s3://BUCKET/PATH, sftp://USER@HOST/PATH, USER@HOST:PATH, RCLONE-REMOTE:PATH, or - for
             standard output. Off-site copies need rclone; each is read back and compared.
             """,
@@ -74,12 +75,20 @@ package enum BackupOperations {
         ], aliases: ["backup"])
 
     package static let list = OperationDefinition(
-        name: "backup.list", summary: "list the local and off-site backups",
+        name: "backup.list", summary: "list the state backups, the data backups and the recoverable periods",
+        discussion: """
+            State backups are listed with every copy in the configured locations; on a workstation, with those of all nodes. The primary
+            lists the data backups in each of pgBackRest's repositories, and the times to which their WAL leads. That part is left out
+            with --dir or --series, and with a warning if no daemon answers or it takes more than 15 s.
+            """,
         parameters: [
             directory, ParameterDefinition(name: "series", kind: .text, help: "only this series"),
             ParameterDefinition(name: "all", kind: .flag, help: "include other clusters, and incomplete or quarantined backups"),
+            ParameterDefinition(name: "data", kind: .flag, help: "read the whole WAL archive, also without a daemon, or fail"),
+            ParameterDefinition(name: "local", kind: .flag, help: "only the state backups that this machine finds; ask no daemon"),
         ],
-        scope: .offline, errorCodes: [.io], examples: ["pgbastion backups", "pgbastion backup list --all"], aliases: ["backups"])
+        scope: .offline, errorCodes: [.io, .preconditionFailed, .unavailable, .timeout, .failed],
+        examples: ["pgbastion backups", "pgbastion backup list --all", "pgbastion backup list --data"], aliases: ["backups"])
 
     package static let show = OperationDefinition(
         name: "backup.show", summary: "show what a backup contains, and what it does not",

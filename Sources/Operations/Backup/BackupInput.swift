@@ -23,10 +23,12 @@ package struct BackupInput: Codable, Sendable {
     package var leaderWait: DurationValue?
     package var allNodes: Bool?
     package var data: Bool?
+    package var noData: Bool?
     package var type: DataBackup.Kind?
     package var encryptTo: [String]?
     package var identity: String?
     package var all: Bool?
+    package var local: Bool?
     package var latest: Bool?
     package var level: String?
     package var quarantine: Bool?

@@ -77,7 +77,7 @@ package struct BackupListOutput: OperationOutput {
         @Nullable package var index: Int64?
         @Nullable package var mode: String?
         package var sizeBytes: Int64
-        /// `good`, `unsealed`, `damaged`, `unreadable`, `quarantined`
+        /// `good`, `unsealed`, `damaged`, `unreadable`, `quarantined`; on a workstation, `recorded`
         package var status: String
         package var keep: Bool
         /// The node that made it.
@@ -91,12 +91,26 @@ package struct BackupListOutput: OperationOutput {
             self.keep = keep
         }
     }
+    /// Of the cluster state.
     package var backups: [Row]
+    /// Of the table data; absent without pgBackRest, and if it was not asked or did not answer.
+    package var dataBackups: DataInventory?
     package var warnings: [String] = []
     package init(backups: [Row]) { self.backups = backups }
     package var names: [String] { backups.compactMap(\.id) }
-    package var text: String {
-        guard !backups.isEmpty else { return "no backups" }
+    package var text: String { [stateText, dataBackups?.text].compactMap(\.self).joined(separator: "\n\n") }
+
+    /// Copies of one archive that are in the same condition share a row.
+    package mutating func add(copies row: Row) {
+        guard let index = backups.lastIndex(where: { ($0.name, $0.status, $0.keep) == (row.name, row.status, row.keep) }) else {
+            return backups.append(row)
+        }
+        let known: [String] = backups[index].locations
+        backups[index].locations += row.locations.filter { !known.contains($0) }
+    }
+
+    private var stateText: String {
+        guard !backups.isEmpty else { return "no backups of the cluster state were found here" }
         var table = TextTable("ID", "CREATED", "SERIES", "INDEX", "SIZE", "VERIFIED", "KEEP", "NODE", "LOCATION")
         for row in backups {
             table.add([

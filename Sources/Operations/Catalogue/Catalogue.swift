@@ -17,7 +17,7 @@ package enum Catalogue {
         LogsOperation.self, MetricsOperation.self,
         ReplicationSlotsOperation.self, SlotDropOperation.self, ConnectionsOperation.self,
         RaftDigestOperation.self, RaftLogOperation.self, PostgresCheckpointOperation.self, ArchiveRepairOperation.self,
-        StandbyPromoteOperation.self,
+        VerifyOperation.self, StandbyPromoteOperation.self,
         StandbyDemoteOperation.self,
         PostgresUpgradeOperation.self, PostgresUpgradeStatusOperation.self, PostgresUpgradeRollbackOperation.self,
         PostgresUpgradeFinalizeOperation.self,
@@ -28,7 +28,7 @@ package enum Catalogue {
         ConfigReloadOperation.self,
         TokenCreateOperation.self, TokenListOperation.self, TokenRotateOperation.self, TokenRevokeOperation.self,
         HBAShowOperation.self, HBADiffOperation.self, HBATestOperation.self, HBASetOperation.self, HBAUnsetOperation.self,
-        HBARefusalsOperation.self, HBAEnforceOperation.self, SecretsRotateOperation.self,
+        HBARefusalsOperation.self, SecretsRotateOperation.self,
     ]
 
     package static let operations: [AnyOperation] = all.map { AnyOperation($0) }
@@ -39,6 +39,7 @@ package enum Catalogue {
         AnyOperation(RunRecordOperation.self), AnyOperation(RunListOperation.self), AnyOperation(RunOutcomeOperation.self),
         AnyOperation(RunAppendOperation.self), AnyOperation(RunJournalOperation.self),
         AnyOperation(BackupRecordsOperation.self), AnyOperation(BackupOnNodeOperation.self),
+        AnyOperation(BackupListDataOperation.self), AnyOperation(BackupListNodesOperation.self),
     ]
 
     /// The operation with this canonical name; nil when there is none.

@@ -37,14 +37,17 @@ extension ClusterView {
 }
 
 extension OperationView {
+    private var effectOfUndo: String {
+        guard phase == "stop" || phases.contains(where: { $0.name == "stop" }) else { return "The primary was not stopped." }
+        return "The primary is the same, but it was shut down, which ends the sessions that no proxy can move."
+    }
+
     /// What a finished operation is answered with when it did not succeed; nil otherwise.
     var failure: BastionError? {
         switch result {
         case .running, .succeeded: nil
         case .undone:
-            BastionError(
-                .failed, "\(kind) failed and was undone: \(message)", detail: "The cluster is unchanged.",
-                operationID: id)
+            BastionError(.failed, "\(kind) failed and was undone: \(message)", detail: effectOfUndo, operationID: id)
         case .failed:
             // Past the promotion, or the demotion, something has changed for good (exit 7).
             BastionError(

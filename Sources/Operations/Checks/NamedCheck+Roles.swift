@@ -79,10 +79,28 @@ extension NamedCheck {
                 "no problem prevents promoting \(node.name)", expected: "be absent")
         },
         NamedCheck(
+            "replicas.can_take_over", "no replica has a problem that prevents a promotion, and enough are failover candidates",
+            [ParameterDefinition(name: "min", kind: .integer, help: "the required number of candidates", defaultText: "1")]
+        ) { try canTakeOver($0) },
+        NamedCheck(
             "standby.ready", "the cluster of the context follows this one closely",
             [ParameterDefinition(name: "context", kind: .name, help: "context of that cluster", isRequired: true), maxLag]
         ) { try isStandbyReady($0) },
     ]
+
+    private static func canTakeOver(_ asked: CheckSubject) throws -> ConditionResult {
+        let (primary, wanted) = (try asked.primary(), try asked.whole("min"))
+        let replicas: [StatePlace] = asked.dataNodes.filter { $0.name != primary.name && !$0.isTrue("tags.nofailover") }
+        let checks: ChangeChecks = asked.changeChecks
+        let count: Int = try replicas.map { try asked.facts(of: $0) }.count { (node: ClusterFacts.Node) -> Bool in
+            checks.objection(toPromoting: node.name) == nil
+                && !checks.facts.sitePolicy.needsOperator(toEnter: node.site, primarySite: primary.string("site"))
+        }
+        let said: String = "\(count) replica\(count == 1 ? "" : "s") can take over"
+        let results: [ConditionResult] = replicas.map { asked.ask("replica.can_take_over", [("node", .string($0.name))]) }
+        let enough: ConditionResult = ConditionResult(count >= wanted ? .pass : .fail, "\(said), fewer than \(wanted)")
+        return asked.all(results + [enough], said)
+    }
 
     private static func isCaughtUp(_ node: StatePlace, _ asked: CheckSubject) throws -> ConditionResult {
         let (limit, oldest) = (try asked.size("max_lag"), try asked.seconds("max_age"))

@@ -29,7 +29,7 @@ package struct NamedCheck: Sendable {
         return list.isEmpty ? id : "\(id) (\(list))"
     }
 
-    package static let all: [NamedCheck] = cluster + roles + nodes + sites + versions + backups + offline
+    package static let all: [NamedCheck] = cluster + roles + nodes + sites + versions + backups + dataBackups + offline
     private static let byID = Dictionary(all.map { ($0.id, $0) }) { first, _ in first }
     /// What released runbooks call a check. `backup.verified` is doctor's question about the newest backup.
     private static let former = ["backup.verified": "backup.exists"]

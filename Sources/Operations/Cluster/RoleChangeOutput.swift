@@ -35,7 +35,9 @@ package struct RoleChangeOutput: OperationOutput {
         if provenLossless == false {
             sentence += lostBytesMax.map { "; at most \(SizeValue(bytes: $0)) were lost" } ?? "; the loss is unknown"
         }
-        return ([sentence] + (sessions?.lines(isForecast: false) ?? [])).joined(separator: "\n")
+        // The Raft leader's message goes on with whom the shutdown has disconnected, and who does not stream yet.
+        let notes: [String] = summary.split(separator: "; ").dropFirst().map { VisibleText.line(String($0)) }
+        return ([sentence] + notes + (sessions?.lines(for: .success) ?? [])).joined(separator: "\n")
     }
 
     /// Why the old primary cannot write any more; nil when there was none, or it is the same node.

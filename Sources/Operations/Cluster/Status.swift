@@ -166,7 +166,7 @@ package struct StatusOutput: OperationOutput {
         let protection = DataProtection(view)
         dataProtection = protection
         // Not part of `cluster.healthy`, which the runbook that corrects `archive_command` requires.
-        self.findings = findings + (protection?.archiveProblems ?? [])
+        self.findings = findings + (protection?.archiveProblems ?? []) + [standing.dataProblem].compactMap(\.self)
         hints = view.hints
         exit = 0
     }

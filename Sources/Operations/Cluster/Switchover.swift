@@ -61,15 +61,30 @@ package enum SwitchoverOperation: CatalogueOperation {
                 to: target, maxLagBytes: input.maxLag?.bytes, maxTransactionSeconds: input.maxTransaction?.seconds)
             return try await plan(action, PlannedTime(at, now: view.capturedAt), from: old, to: target, in: context)
         }
-        var output = try await RoleChangeOutput.outcome(of: try await context.submit(request), from: old, to: target, in: context)
-        try output.checkPrimary(requested: target, by: definition)
+        let reply: ClusterReply = try await context.submit(request)
+        var output: RoleChangeOutput
+        do throws(BastionError) {
+            output = try await RoleChangeOutput.outcome(of: reply, from: old, to: target, in: context)
+            try output.checkPrimary(requested: target, by: definition)
+        } catch {
+            throw await addingSessions(to: error, of: reply.operationID, in: context)
+        }
         guard output.finished || (output.plan != nil && !output.alreadySo) else { return output }
         let question: SessionTally.Question =
             output.finished ? .result(switchoverID: output.operationID ?? "") : .forecast(target: output.to)
         let sessions = await SessionAccount(asking: question, in: context)
         output.sessions = sessions
-        output.plan?.steps += sessions.lines(isForecast: true)
+        output.plan?.steps += sessions.lines(for: .forecast)
         return output
+    }
+
+    /// A switchover that has failed may have ended sessions too.
+    private static func addingSessions(to error: BastionError, of id: String?, in context: OperationContext) async -> BastionError {
+        guard let id, error.code != .timeout else { return error }
+        let lines: [String] = await SessionAccount(asking: .result(switchoverID: id), in: context).lines(for: .failure)
+        var told: BastionError = error
+        if !lines.isEmpty { told.detail = ([error.detail].compactMap { $0 } + lines).joined(separator: "\n") }
+        return told
     }
 
     /// Whoever is the best replica then: a target that nobody named is not chosen before.

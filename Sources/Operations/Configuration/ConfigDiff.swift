@@ -47,7 +47,7 @@ package enum ConfigDiffOperation: CatalogueOperation {
         name: "config.diff", summary: "compare the configuration in effect on all nodes",
         discussion: """
             Keys that concern the whole cluster and differ are findings (exit 2), as is a node that does not answer. Secrets \
-            are not compared.
+            are not compared. Commands are compared without being shown.
             """,
         parameters: [
             ParameterDefinition(name: "all", kind: .flag, help: "include per-node keys: paths, ports, addresses")

@@ -28,7 +28,17 @@ package struct ConfigurationDifference: Codable, Sendable, Hashable {
         let keys = Set(nodes.flatMap { $0.1.values.map(\.key) }).subtracting(ownKeys).sorted()
         return keys.compactMap { key in
             let relevant = nodes.filter { !key.hasPrefix("postgresql.") || $0.1.values.contains { $0.key.hasPrefix("postgresql.") } }
-            let values = relevant.map { Value(node: $0.0, value: $0.1[key]) }
+            var values = relevant.map { Value(node: $0.0, value: $0.1[key]) }
+            if values.contains(where: { $0.value?.contains(Redactor.mark) == true }) {
+                // A node of 1.2.0 hides other parts of free text, so its value cannot be compared.
+                guard Set(relevant.map { $0.1.freeTextDigests == nil }).count == 1 else { return nil }
+                let digests: [String] = relevant.map { $0.1.freeTextDigests?[key] ?? "" }
+                if Set(values.map(\.value)).count == 1, Set(digests).count > 1 {
+                    values = zip(values, digests).map { value, digest in
+                        Value(node: value.node, value: "\(value.value ?? "") (variant \((digests.firstIndex(of: digest) ?? 0) + 1))")
+                    }
+                }
+            }
             let difference = ConfigurationDifference(key: key, clusterWide: shared.contains(key), values: values)
             return difference.agrees ? nil : difference
         }

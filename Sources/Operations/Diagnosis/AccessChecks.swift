@@ -4,16 +4,6 @@ import ClusterModel
 enum AccessChecks {
     static let all: [DiagnosisCheck] = [
         check(
-            "hba_exposed", .error, asks: "no client can log in without a password by going through a proxy",
-            hint: "see `pgbastion hba refusals`, then run `pgbastion hba enforce`; or remove the rule"
-        ) { access in
-            guard !access.isEnforced else { return .ok("the proxies enforce the access rules") }
-            guard let first = access.passwordlessRules.first else { return .ok("no passwordless rule matches a member's address") }
-            return .fail(
-                "any client of a proxy can log in without a password: \(first)", detail: access.passwordlessRules.joined(separator: "\n")
-            )
-        },
-        check(
             "hba_loaded", .error, asks: "the access rules that this node should have are in force",
             hint: "correct the file and reload PostgreSQL, or run `pgbastion hba set --file FILE`"
         ) { access in
@@ -23,7 +13,7 @@ enum AccessChecks {
             "hba_proxy", .warning, asks: "the clients of every access rule can log in through the proxies",
             hint: "see `pgbastion hba test`; give these clients a role of their own, or let them connect to PostgreSQL's port"
         ) { access in
-            guard let effects = access.proxyEffects else { return .skipped("the proxies do not enforce the access rules") }
+            guard let effects = access.proxyEffects else { return .skipped("no rules are in force") }
             if let first = effects.sentences.first, !effects.refusals.isEmpty {
                 return .fail(first, detail: effects.sentences.joined(separator: "\n"))
             }

@@ -196,7 +196,7 @@ extension DiagnosisCheck {
             guard last.copiesFailed == 0 else {
                 return .fail("backup \(last.id) is on \(last.node), but \(last.copiesFailed) of its copies failed")
             }
-            let failed = standing.attempts.filter { !$0.record.isSuccess }
+            let failed = standing.attempts.filter { !$0.record.isSuccess && !BackupStanding.isDataFailure($0.record) }
             guard let failure = failed.first else { return .ok("backup \(last.id) was verified when it was made, on \(last.node)") }
             return .fail("the last backup of series \(failure.series) on \(failure.record.node) exited with \(failure.record.exitStatus)")
         },
@@ -278,12 +278,6 @@ extension DiagnosisCheck {
 
     static let security: [DiagnosisCheck] = [
         configured(
-            "security", "auth_token", .warning, before: true, asks: "changes over HTTP need a token",
-            hint: "set api.auth_token_file"
-        ) { facts in
-            facts.configuration.hasToken ? .ok("changes need a token") : .fail("any local user can change the cluster over HTTP")
-        },
-        configured(
             "security", "token_file_mode", .error, before: true, asks: "others cannot read the token file",
             hint: "chmod 0640 the file, or 0600"
         ) { facts in
@@ -300,18 +294,6 @@ extension DiagnosisCheck {
                 ? .ok("\(facts.configuration.path) has mode \(octal(mode))") : .fail("\(facts.configuration.path) has mode \(octal(mode))")
         },
         configured(
-            "security", "bind_address", .warning, before: true, asks: "an API beyond loopback takes TLS only",
-            hint: "when every client has an https:// address, set api.require_tls: true; or bind to 127.0.0.1"
-        ) { facts in
-            let addresses = facts.configuration["api.bind_address"] ?? ""
-            let outside = list(addresses).filter { !isLoopback($0) }
-            if outside.isEmpty { return .ok("the API listens on loopback") }
-            let isClosed = facts.configuration["api.require_tls"].map { $0 == "true" } ?? (facts.configuration["api.tls_cert"] != nil)
-            return isClosed
-                ? .ok("TLS only on \(outside.joined(separator: ", "))")
-                : .fail("the API takes plain HTTP on \(outside.joined(separator: ", ")): API tokens travel unencrypted")
-        },
-        configured(
             "security", "api_authority", .error, asks: "the API has a certificate; shows its CA's fingerprint for `context add`",
             hint: "look for event=certificates in the log"
         ) { facts in
@@ -320,21 +302,6 @@ extension DiagnosisCheck {
                 return .skipped("no certificate of the API can be read")
             }
             return .fail("plain HTTP is refused, and there is no certificate for TLS")
-        },
-        DiagnosisCheck(
-            "security", "peer_tls", .warning, needs: .daemon, topics: [.network],
-            asks: "this node and every other member authenticate with the cluster secret",
-            hint: "give both the same raft.secret_file, or the same api.auth_token, then `pgbastion config reload --all`"
-        ) { subject in
-            guard let facts = subject.diagnosis else { return .skipped("the node could not be queried") }
-            let told = facts.peers.filter { $0.isProven != nil }
-            guard !told.isEmpty else { return .skipped("no other member answered") }
-            let plain = told.filter { $0.isProven == false }.map { peer in
-                "\(facts.node?.rawValue ?? "this node") and \(peer.label) (version \(peer.version ?? "unknown")) share no cluster secret"
-            }
-            return plain.isEmpty
-                ? .ok("\(count(told.count, "member")) authenticated with the cluster secret")
-                : .fail(plain[0], detail: plain.joined(separator: "\n"))
         },
         replicationTLS,
         configured(

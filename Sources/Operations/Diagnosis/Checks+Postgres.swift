@@ -17,14 +17,14 @@ extension DiagnosisCheck {
                 : .fail("\(directory) lacks \(postgres.missingPrograms.joined(separator: ", "))")
         },
         server(
-            "supported", .warning, before: true, topics: [.machine], asks: "pgbastion is tested with this version of PostgreSQL",
+            "supported", .warning, before: true, topics: [.machine], asks: "pgbastion supports this version of PostgreSQL",
             hint: "upgrade to a supported version; an existing cluster keeps running, but a new one cannot be created"
         ) { postgres in
             guard let version = postgres.programVersion else { return .skipped("the programs do not report their version") }
-            let supported = ReleaseTable.own.postgres
-            return supported.oldest...supported.newest ~= version
-                ? .ok("PostgreSQL \(version)")
-                : .fail("PostgreSQL \(version) is not in \(supported.oldest) to \(supported.newest)")
+            let supported: ClosedRange<Int> = PostgresVersion.supported
+            return supported.contains(version)
+                ? .ok("PostgreSQL \(version)" + (PostgresVersion.tested.contains(version) ? "" : ", with which pgbastion is untested"))
+                : .fail("PostgreSQL \(version) is not in \(supported.lowerBound) to \(supported.upperBound)")
         },
         server(
             "data_dir", .error, before: true, topics: [.machine], asks: "postgresql.data_dir is empty or holds data of that version",
@@ -71,6 +71,9 @@ extension DiagnosisCheck {
             "dsn", .error, topics: [.postgres], asks: "postgresql.connect_dsn connects to the server",
             hint: "correct postgresql.connect_dsn: host, port, database, user or password"
         ) { postgres in
+            if postgres.connection != .connected, let refusal = postgres.facts?.loginRefusal {
+                return .fail(refusal.text, hint: refusal.advice(node: "NODE", isPrimary: postgres.facts?.server?.isInRecovery == false))
+            }
             switch postgres.connection {
             case nil: return .skipped("no connection was tried")
             case .connected: return .ok("connected to \(postgres.target)")
@@ -80,7 +83,10 @@ extension DiagnosisCheck {
             case .refused(let state, let message):
                 if state.hasPrefix("57P") { return .skipped("the server does not accept connections now: \(message)") }
                 if isHBA(state, message) { return .ok("\(postgres.target) answers") }
-                return .fail("the server refuses \(postgres.target)", detail: "\(message) (SQLSTATE \(state))")
+                let isServers: Bool = ["53", "58", "XX"].contains { state.hasPrefix($0) }
+                return .fail(
+                    "the server refuses \(postgres.target)", detail: "\(message) (SQLSTATE \(state))",
+                    hint: isServers ? "the cause is in the server; see its log and `pgbastion status`" : nil)
             }
         },
         server(
@@ -150,7 +156,8 @@ extension DiagnosisCheck {
             if let senders = postgres.settings["max_wal_senders"].flatMap({ Int($0) }), senders < 3 {
                 wrong.append("max_wal_senders = \(senders)")
             }
-            return wrong.isEmpty ? .ok("wal_level = \(level)") : .fail(wrong.joined(separator: ", "))
+            let raised: String = postgres.settings["effective_wal_level"].map { $0 == level ? "" : ", in effect \($0)" } ?? ""
+            return wrong.isEmpty ? .ok("wal_level = \(level)\(raised)") : .fail(wrong.joined(separator: ", "))
         },
         DataProtectionChecks.archiver,
         ArchiveTimelineCheck.check,

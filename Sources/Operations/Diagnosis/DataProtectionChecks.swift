@@ -19,21 +19,27 @@ enum DataProtectionChecks {
     }
 
     static let backups: [DiagnosisCheck] = [
-        // Information only: dumps and snapshots, which pgbastion cannot see, may protect the data.
         .cluster(
-            "backup", "data_archived", .info, asks: "WAL is archived, as backups of the table data require", hint: DataProtection.setupHint
+            "backup", "data_archived", .error, asks: "the table data has a restorable backup, or another tool is declared to back it up",
+            hint: DataProtection.remedies
         ) { (view: ClusterView) -> DiagnosisVerdict in
             guard let protection = DataProtection(view) else { return unreported }
-            return protection.archiveEnabled ? .ok("WAL archiving is on") : .fail(protection.backupSummary)
+            if let problem = protection.problem { return .fail(problem) }
+            if let exemption = protection.exemption { return .ok(exemption) }
+            return protection.backupState == .found
+                ? .ok("WAL is archived, and pgBackRest has a backup") : .skipped(protection.backupSummary)
         },
         DiagnosisCheck(
-            "backup", "data_fresh", .warning, topics: [.machine], asks: "pgBackRest has a backup within backup.data_max_age",
-            hint: DataProtection.backupHint, freshness),
+            "backup", "data_fresh", .warning, topics: [.machine], asks: "each repository has a backup within backup.data_max_age",
+            hint: "run `pgbastion backup --data`", freshness),
         .cluster(
             "backup", "data_readable", .warning, asks: "every data node can read pgBackRest's repositories",
             hint: "correct pgBackRest's configuration on that node, or its access to the repository; the node tries again every minute"
         ) { (view: ClusterView) -> DiagnosisVerdict in
-            guard let errors = DataProtection(view)?.repositoryErrors else { return unreported }
+            guard let protection = DataProtection(view) else { return unreported }
+            let blind = view.nodes.filter { protection.backupState == .found && $0.archive?.dataBackup == DataBackupFacts() }
+            let errors: [String] =
+                protection.repositoryErrors + blind.map { "\($0.name): pgBackRest finds none of the backups that another node lists" }
             guard errors.isEmpty else { return .fail(errors[0], detail: errors.joined(separator: "\n")) }
             let readers: [String] = view.nodes.filter { $0.archive?.dataBackup != nil }.map(\.name.rawValue)
             return readers.isEmpty ? .skipped("no node has asked pgBackRest") : .ok("read by " + readers.joined(separator: ", "))
@@ -41,9 +47,11 @@ enum DataProtectionChecks {
     ]
 
     private static func freshness(of subject: DiagnosisSubject) -> DiagnosisVerdict {
+        if let problem = subject.view.flatMap({ BackupStanding($0).dataProblem }) { return .fail(problem) }
         guard let protection = subject.view.flatMap({ DataProtection($0) }) else { return unreported }
         let summary: String = protection.backupSummary
         if protection.backupState == .missing, protection.archiveEnabled { return .fail(summary) }
+        if let empty = protection.emptyRepositoryProblems.first { return .fail(empty) }
         guard let age = protection.backupAgeSeconds else { return .skipped(summary) }
         guard let limit = subject.diagnosis?.backup.dataMaxAgeSeconds else { return .skipped("the node has no backup.data_max_age") }
         return age <= limit ? .ok(summary) : .fail(summary)

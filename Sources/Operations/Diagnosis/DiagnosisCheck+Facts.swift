@@ -42,15 +42,6 @@ extension DiagnosisCheck {
     }
 
     static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
-
-    /// `[a, b]` or `a`, as the configuration prints lists.
-    static func list(_ text: String) -> [String] {
-        text.split { "[], ".contains($0) }.map(String.init)
-    }
-
-    static func isLoopback(_ address: String) -> Bool {
-        address.hasPrefix("127.") || address == "::1" || address == "localhost"
-    }
 }
 
 extension NodeDiagnosis {

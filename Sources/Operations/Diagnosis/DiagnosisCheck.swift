@@ -124,7 +124,7 @@ extension DiagnosisCheck {
     package static let all: [DiagnosisCheck] =
         [
             local, config, network, raft, cluster, successors, SiteChecks.all, postgres, ReadinessChecks.all, replication, upstreams, vip,
-            backup, DataProtectionChecks.backups, security, AccessChecks.all, systemd, upgrade,
+            backup, DataProtectionChecks.backups, RecoveryKitChecks.all, security, AccessChecks.all, systemd, upgrade,
         ].flatMap { $0 }
 
     /// One check judged on one subject; what its need lacks skips it.

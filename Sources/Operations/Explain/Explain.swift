@@ -70,7 +70,7 @@ package struct ExplainOutput: OperationOutput {
             return records.last { $0.node == node || $0.candidates.contains { $0.node == node } }
         }
         let kinds = ["operation.", "primary.", "policy.", "failover."]
-        return records.last { record in kinds.contains { record.kind.hasPrefix($0) } } ?? records.last
+        return records.last { record in kinds.contains { record.kind.hasPrefix($0) } || record.rules.contains("DE12") } ?? records.last
     }
 
     init(_ record: DecisionRecord?, about node: NodeName?, in view: ClusterView, isPast: Bool) {

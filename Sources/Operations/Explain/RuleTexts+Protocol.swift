@@ -32,11 +32,11 @@ extension RuleTable {
         RA15 a new commit index is sent immediately
         RA16 after a split vote a candidate retries after a random delay
         RA17 a Raft leader that is on the primary's node or in its site, or cannot reach it, transfers leadership to a more suitable voter
-        RA18 a Raft leader with a stalled disk transfers leadership; one whose process was paused decides nothing for one lease
+        RA18 a Raft leader with a stalled disk transfers leadership; one whose process was paused waits before it decides
         RA19 every handshake carries the cluster id and member id; other clusters and removed members are rejected
         RA20 an entry that this version cannot read is never applied
         RA21 all Raft queues are bounded, and bulk data cannot delay urgent messages
-        RA22 members authenticate each other with the cluster secret; once all have, unauthenticated connections are rejected
+        RA22 members authenticate each other with the cluster secret; the API token admits only a request to join
         RA23 one certificate authority, shared by all members, signs their certificates
         ST1 log entries, the vote and snapshots are stored in separate files, written with full fsync
         ST2 the vote is written before the entries, and a write completes only when both are flushed
@@ -76,6 +76,7 @@ extension RuleTable {
         LE13 a primary whose lease expires is suspended with SIGSTOP, and keeps its sessions
         LE14 only a new lease for the same fencing token resumes a suspended primary
         LE15 a suspended primary that cannot be resumed is killed without running again
+        LE16 a shutdown checkpoint may outlast the lease once no session and no WAL sender is left
         GU1 fencing is an immediate shutdown, followed by killing all server processes until none remains
         GU2 the lease deadline is enforced by a timer and by clock readings every 50 ms
         GU3 a server promoted by anything but the guard is fenced
@@ -92,6 +93,7 @@ extension RuleTable {
         DE9 a PID file, an open port or pg_isready alone proves nothing
         DE10 a backend crash stops the server, because PostgreSQL's automatic restart is disabled
         DE11 replicas still stream from an unresponsive node; the lease decides
+        DE12 a server that keeps refusing new sessions for a reason of its own is restarted; a primary is replaced if that does not help
         SE1 an acknowledgement rule lists nodes, and how many of them have flushed every acknowledged commit
         SE2 a proof must cover every acknowledgement rule that may still apply
         SE3 a candidate first durably stops following the old primary, then reports its WAL position
@@ -109,12 +111,15 @@ extension RuleTable {
         SE15 among nodes proven lossless, the primary's site comes first, then sites.ranking; a site in sites.manual needs an operator
         SE16 clones, the replica port and, with sites.cascade, replication prefer a replica of the node's own site
         SE17 what the loss of a site would mean is predicted from the voters, the acknowledgement rules and the candidates outside it
-        SW1 a switchover waits no longer for the archiver than for a slow session
+        SE18 the time that a replica needs to replay its WAL is forecast from its backlog and its measured speed
+        SE19 a pledged replica fetches the WAL that it lacks from one that would need longer to replay
+        SW1 a shutdown waits for exiting sessions and the members' streams, but not for a consumer or the archiver
         SW2 undoing a switchover ends with the old primary writable under its lease
         SW3 a new Raft leader resumes a switchover from the committed phase
         SW4 a switchover continues if the operator disconnects
         SW5 the old primary's end of WAL is the bound, so no pledges are needed
         SW6 a switchover starts immediately or is refused
+        SW7 a switchover holds writes only after a short checkpoint, and when its target has replayed nearly all WAL
         AG1 a writable server without the current lease is fenced
         AG2 data with another system identifier is never started
         AG3 data that an interrupted rewind or clone has changed is never started
@@ -136,7 +141,7 @@ extension RuleTable {
         AG19 a rewind has preconditions, including a checkpoint on the new timeline
         AG20 every data node has a replication slot for every other
         AG21 settings that must not be lower on a replica are raised there first, and lowered on the primary first
-        AG22 the replication connection has short timeouts and an application_name that is unique in the cluster
+        AG22 the replication connection has short timeouts and a unique application_name, and is changed only after a test login
         AG23 service roles have least privilege, and their passwords pass only between members
         AG24 connections between members' servers use TLS once all support it, and require it from then on
         AG25 a replica tagged replicatefrom cascades from that replica while it keeps up, otherwise from the primary

@@ -10,7 +10,7 @@ extension RuleTable {
         K07 the proxy's primary port is 5432
         K08 the proxy's replica port is 5433
         K09 the API port is 8080
-        K10 the API listens on loopback; any other address requires an API token
+        K10 the API listens on loopback; on any other address an API token requires TLS
         K11 the API token comes from the configuration or a separate file, and is never shown
         K12 the directory of PostgreSQL's binaries is an absolute path
         K13 if a data directory is configured, pgbastion starts and stops its server
@@ -20,14 +20,14 @@ extension RuleTable {
         Q02 a change request without fields accepts no body, an empty body or an empty object
         Q03 an unknown field is rejected by name, and malformed JSON with its position
         Q04 the word Bearer is case-insensitive, and a wrong API token is rejected even on open routes
-        Q05 reads need no API token unless they are protected; probes never do
+        Q05 reads need an API token, except a few on loopback unless they are protected; probes never do
         Q06 any node accepts any request and forwards it, unless told not to
         Q07 a trailing slash is ignored, and HEAD works wherever GET does
         Q08 an address may be given with or without a port, as IPv6 or as a host name
         Q09 every response is one JSON document that ends with a newline
         Q10 a repeated idempotency key returns the first result, and nothing is executed twice
         H01 a wrong method returns 405 with the allowed methods, an unknown route 404
-        H02 a missing API token or another scheme returns 401, a wrong API token 403
+        H02 a missing API token or a scheme other than Bearer and Basic returns 401, a wrong API token 403
         H03 changes and failed authentications are rate-limited per address, before the API token is checked
         H04 API tokens are compared in constant time
         H05 every response has a request id: the client's if it is well formed, otherwise a new one

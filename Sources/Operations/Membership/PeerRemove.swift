@@ -26,8 +26,9 @@ package enum PeerRemoveOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "peer.remove", summary: "remove a node from the cluster",
         discussion: """
-            If the node is the Raft leader, leadership is transferred first. Its replication slots are dropped, and it cannot rejoin \
-            with its old state. It still knows the cluster's secrets until `pgbastion secrets rotate`.
+            If the node is the Raft leader, leadership is transferred first. Its replication slots are dropped, and it comes back \
+            only through `pgbastion node reset` and `pgbastion peer add`. It still knows the cluster's secrets until \
+            `pgbastion secrets rotate`.
             """,
         parameters: [
             ParameterDefinition(

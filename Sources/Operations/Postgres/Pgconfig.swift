@@ -147,7 +147,7 @@ package struct PgconfigChange: Sendable {
     private func refuseLessThanSlotsNeed(_ view: ClusterView) throws(BastionError) {
         guard let level = set[PostgresParameterRules.walLevel], level != "logical" else { return }
         for node in view.nodes {
-            guard let slot = view.logicalSlot(on: node.name) else { continue }
+            guard let slot = view.slotNeedingLogicalLevel(on: node.name) else { continue }
             let reason = "logical slot \"\(slot)\" on \(node.name) needs wal_level = logical"
             throw BastionError(
                 .preconditionFailed, "refused: \(reason)", detail: "check pgconfig.allowed. Nothing was changed.",

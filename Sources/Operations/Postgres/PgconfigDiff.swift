@@ -15,6 +15,7 @@ package enum PgconfigDiffOperation: CatalogueOperation {
         package var differences: [Difference]
         package var unreachable: [NodeName]
         package var warnings: [String] { unreachable.map { "\($0) does not answer" } }
+        package var exitStatus: Int32 { differences.isEmpty && unreachable.isEmpty ? 0 : 2 }
         package var names: [String] { differences.map { "\($0.node)/\($0.setting)" } }
         package var text: String {
             guard !differences.isEmpty else { return "every server that answers runs with the managed settings" }
@@ -26,11 +27,13 @@ package enum PgconfigDiffOperation: CatalogueOperation {
 
     package static let definition = OperationDefinition(
         name: "pgconfig.diff", summary: "compare the managed settings with every running server",
+        discussion: "Exits with status 2 if a server differs or does not answer.",
         examples: ["pgbastion pgconfig diff"])
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> Output {
         let view = await context.gateway.view()
-        let wanted = view.postgresParameters?.values ?? [:]
+        // Declarations such as `cluster.data_backups` are for pgbastion; no server lists them.
+        let wanted = (view.postgresParameters?.values ?? [:]).filter { !$0.key.hasPrefix("cluster.") }
         let nodes = view.nodes.filter { $0.kind == .data }.map(\.name)
         guard !wanted.isEmpty else { return Output(differences: [], unreachable: []) }
         var output = Output(differences: [], unreachable: [])
@@ -41,7 +44,7 @@ package enum PgconfigDiffOperation: CatalogueOperation {
             }
             for (name, value) in wanted.sorted(by: { $0.key < $1.key }) {
                 let fact = facts.first { $0.name == name }
-                let holdsLevel = name == PostgresParameterRules.walLevel && view.logicalSlot(on: node) != nil
+                let holdsLevel = name == PostgresParameterRules.walLevel && view.slotNeedingLogicalLevel(on: node) != nil
                 guard let reason = reason(name, value, fact, holdsLevel: holdsLevel) else { continue }
                 let shown = { (value: String) in Redactor().redact(value: value, named: name) }
                 output.differences.append(

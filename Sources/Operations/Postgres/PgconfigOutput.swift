@@ -64,9 +64,11 @@ extension ClusterView {
         }
     }
 
-    /// The first one by name; nil: there is none.
-    func logicalSlot(on node: NodeName) -> String? {
-        nodes.first { $0.name == node }?.slots.filter { !$0.isPhysical }.map(\.name).min()
+    /// The first slot by name that needs `wal_level = logical`; nil: there is none.
+    func slotNeedingLogicalLevel(on name: NodeName) -> String? {
+        guard let node = nodes.first(where: { $0.name == name }), PostgresVersion(number: node.postgresVersion ?? 0).slotsNeedLogicalLevel
+        else { return nil }
+        return node.slots.filter { !$0.isPhysical }.map(\.name).min()
     }
 
     /// D58, for the primary: a replica that is restarted too early keeps its old values, and no harm is done.

@@ -10,7 +10,7 @@ package enum PostgresUpgradeStatusOperation: CatalogueOperation {
 
     package static func perform(_ input: Input, in context: OperationContext) async throws(BastionError) -> PostgresUpgradeOutput {
         let view: ClusterView = await context.gateway.view()
-        var output: PostgresUpgradeOutput = PostgresUpgradeOutput(upgrade: view.postgresUpgrade)
+        var output: PostgresUpgradeOutput = await PostgresUpgradeOutput.withRepairs(of: view.postgresUpgrade, in: context)
         // While it runs, a hint says what it waits for.
         for hint in view.hints ?? [] where view.postgresUpgrade?.isRunning == true {
             let condition: String = hint.condition.map { "\($0), " } ?? ""

@@ -13,7 +13,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
     /// What each node checks itself; `*` as in `OperationDefinition.checks`.
     private static let nodeChecks: [String] = [
         "upgrade.programs", "upgrade.files", "upgrade.configuration", "upgrade.extensions*", "upgrade.disk", "upgrade.pg_upgrade",
-        "upgrade.unlogged_tables*", "upgrade.lost_objects*",
+        "upgrade.unlogged_tables*", "upgrade.lost_objects*", "upgrade.warnings*", "upgrade.archiving*",
     ]
     /// Limit: the rehearsal for a large catalog.
     private static let checkTimeout: Duration = .seconds(1800)
@@ -30,7 +30,7 @@ package enum PostgresUpgradeOperation: CatalogueOperation {
             ParameterDefinition(
                 name: "to", kind: .integer, help: "the new major version", isRequired: true, example: "18",
                 limits: ParameterLimits(
-                    minimum: Int64(ReleaseTable.own.postgres.oldest + 1), maximum: Int64(ReleaseTable.own.postgres.newest))),
+                    minimum: Int64(PostgresVersion.supported.lowerBound + 1), maximum: Int64(PostgresVersion.supported.upperBound))),
             ParameterDefinition(
                 name: "mode", kind: .choice, help: "how pg_upgrade transfers files; clone needs a file system with reflinks",
                 defaultText: "link", choices: PostgresUpgrade.Mode.allCases.map(\.rawValue)),

@@ -5,15 +5,18 @@ extension BackupOperations {
         name: "backup.drill", summary: "test a restore without changing this node",
         discussion: """
             Verifies the backup, restores the cluster state into a scratch directory and starts an isolated member on it.
-            --data also restores the PostgreSQL data there, replays the WAL archive and runs a query. It reports the RTO
-            (time until the query returned) and the RPO (age of the last recovered commit). Every option about the data
-            implies --data. The directory is deleted afterwards, and a drill that passed is recorded in the cluster.
+            --data also restores the PostgreSQL data there, replays the WAL archive, runs a query, and reads every page
+            as `verify` does, without a rate limit. It reports the RTO (time until the query returned) and the RPO
+            (age of the last recovered commit). Every option about the data implies --data. The directory is deleted
+            afterwards, and a drill that passed is recorded in the cluster.
+            Without --data, it fails after the state was drilled if the cluster's table data has no restorable backup.
             """,
         parameters: [
             ParameterDefinition(
                 name: "archive", kind: .text, help: "path, URL, id, latest, latest-verified or @TIME", position: 0, defaultText: "latest"),
             ParameterDefinition(name: "temp", kind: .text, help: "parent of the scratch directory; with --data the default is /var/tmp"),
             directory, identity,
+            ParameterDefinition(name: "override", kind: .textList, help: "skip this check", example: "unauthenticated"),
             ParameterDefinition(name: "data", kind: .flag, help: "also restore the PostgreSQL data"),
             ParameterDefinition(
                 name: "query", kind: .text, help: "SQL to run on the restored data; an error, false or NULL fails the drill"),
@@ -33,6 +36,7 @@ package struct BackupDrillInput: Codable, Sendable, DataRestoreOptions {
     package var temp: String?
     package var dir: String?
     package var identity: String?
+    package var override: [String]?
     package var data: Bool?
     package var query: String?
     package var database: String?
@@ -58,10 +62,14 @@ package struct BackupDrillOutput: OperationOutput {
         @Nullable package var lastCommitAt: String?
         /// Columns are separated by `|`, as by `psql -At`.
         package var rows: [String]
+        package var verification: Verification
         package var rtoSeconds: Double
         @Nullable package var rpoSeconds: Double?
 
-        package init(method: String, point: RecoveredPoint, rows: [[String?]], rtoSeconds: Double, rpoSeconds: Double?) {
+        package init(
+            method: String, point: RecoveredPoint, rows: [[String?]], verification: Verification, rtoSeconds: Double, rpoSeconds: Double?
+        ) {
+            self.verification = verification
             self.method = method
             self.lsn = "\(point.lsn)"
             self.rows = rows.prefix(Self.maximumRows).map { row in row.map { $0 ?? "" }.joined(separator: "|") }
@@ -72,6 +80,11 @@ package struct BackupDrillOutput: OperationOutput {
 
         package func failures(against input: BackupDrillInput) -> [String] {
             var found = rows == ["f"] ? ["the query returned false"] : []
+            if let first = verification.findings.first {
+                found.append("\(VisibleText.line(first.place)) is damaged; run `pgbastion verify`, then take a full backup of intact data")
+            } else if verification.error != nil {
+                found.append("the restored pages could not be verified")
+            }
             if let limit = input.maxRto, rtoSeconds > limit.duration.inSeconds { found.append("the RTO is not within \(limit)") }
             if let limit = input.maxRpo, rpoSeconds ?? .infinity > limit.duration.inSeconds {
                 found.append("the RPO is not within \(limit)")
@@ -82,7 +95,8 @@ package struct BackupDrillOutput: OperationOutput {
         fileprivate var lines: [String] {
             let commit = lastCommitAt.map { "last commit at \($0)" } ?? "no commit after the base backup"
             return ["recovered   with \(method) to LSN \(lsn), \(commit)"]
-                + (rows.isEmpty ? ["no rows"] : rows).map { "query       \(VisibleText.line($0))" } + [
+                + (rows.isEmpty ? ["no rows"] : rows).map { "query       \(VisibleText.line($0))" }
+                + verification.lines.map(VisibleText.line) + [
                     "RTO         \(DecimalText.oneDigit(rtoSeconds)) s",
                     "RPO         \(rpoSeconds.map { DecimalText.oneDigit($0) + " s" } ?? "unknown")",
                 ]

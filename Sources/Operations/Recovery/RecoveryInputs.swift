@@ -4,6 +4,7 @@ import ClusterModel
 package struct RestoreInput: Codable, Sendable, DataRestoreOptions {
     package var archive: String?
     package var dir: String?
+    package var kit: String?
     package var bootstrap: Bool?
     package var to: String?
     package var section: String?
@@ -60,6 +61,8 @@ package struct ConfigInitInput: Codable, Sendable {
     package var fromBackup: String?
     package var dir: String?
     package var identity: String?
+    package var kit: String?
+    package var override: [String]?
     package var out: String?
     package var force: Bool?
     package var set: [String]?

@@ -27,6 +27,9 @@ package enum RecoveryOperations {
     package static let restoreBootstrap: OperationDefinition = restore.mode(
         "bootstrap", taking: restore.parameters.map(\.name).filter { !restore.command.modes.contains($0) })
 
+    private static let kit: ParameterDefinition = ParameterDefinition(
+        name: "kit", kind: .text, help: "file with the recovery kit, or - for standard input", example: "main.kit")
+
     package static let restoreUndo = restore.mode("undo", taking: [])
 
     package static let restore = OperationDefinition.local(
@@ -36,13 +39,14 @@ package enum RecoveryOperations {
             newest one from that time or before), or - for standard input. --bootstrap makes a new, paused cluster of this node
             alone from the saved state, and keeps the old Raft directory beside the new one. It also recreates what this machine
             lacks: the configuration file, an API token, site runbooks and, if the data directory is empty, the PostgreSQL data.
-            It overwrites no file and no data. --undo reverses it, until the first start.
+            It overwrites no file and no data. --undo reverses it, until the first start. --kit takes the locations, keys
+            and credentials from a recovery kit, and installs them; ARCHIVE is then `latest` by default.
             """,
         parameters: [
             ParameterDefinition(
                 name: "archive", kind: .text, help: "backup: id, path, URL, latest, latest-verified, @TIME or -", position: 0,
                 example: "latest"),
-            BackupOperations.directory, BackupOperations.identity,
+            BackupOperations.directory, BackupOperations.identity, kit,
             ParameterDefinition(
                 name: "bootstrap", kind: .flag, help: "bootstrap a cluster of this node with the saved state; the daemon is stopped",
                 raisesRiskTo: .destructive),
@@ -64,6 +68,7 @@ package enum RecoveryOperations {
             ParameterDefinition(name: "no_data", kind: .flag, help: "do not restore the PostgreSQL data"),
         ] + RestoreInput.dataParameters,
         examples: [
+            "pgbastion restore --bootstrap --kit main.kit",
             "pgbastion restore latest --bootstrap --dry-run", "pgbastion restore latest --bootstrap",
             "pgbastion restore @2026-02-15T02:00:00Z --bootstrap --confirm prod", "pgbastion restore latest --to /tmp/look",
             "pgbastion restore latest --dir /mnt/offsite --bootstrap --target time=2026-02-17T02:00:00Z", "pgbastion restore --undo",
@@ -71,7 +76,7 @@ package enum RecoveryOperations {
         risk: .reads,
         checks: [
             "node_running", "cluster_name_mismatch", "node_unknown", "cluster_alive", "member_running", "member_unclear", "already_started",
-            "unsealed*", "no_method", "data_exists", "target_unclear", "postgres_missing",
+            "unsealed*", "unauthenticated*", "no_method", "data_exists", "target_unclear", "postgres_missing",
         ],
         errorCodes: [
             .preconditionFailed, .nodeRunning, .notConfirmed, .locked, .integrity, .notFound, .invalidData, .io, .invalidConfiguration,
@@ -136,7 +141,7 @@ package enum RecoveryOperations {
             port, a URL its API. With the Raft port, the daemon joins automatically when started. --token-file names a copy of the
             members' API token, or - for standard input. An existing file is refused; --force prints the differences and keeps the
             old file as FILE.old. --from-backup also takes the node-level settings (backups, hooks, paths), the site runbooks and
-            pgBackRest's configuration from a backup.
+            pgBackRest's configuration from a backup. --kit does so with the latest backup of a recovery kit, and installs its keys.
             """,
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "name of this node; default: the machine's", example: "node1"),
@@ -147,7 +152,8 @@ package enum RecoveryOperations {
             ParameterDefinition(name: "join", kind: .text, help: "a running member of the cluster to join", example: "10.0.1.1"),
             ParameterDefinition(name: "token_file", kind: .text, help: "file with the token of the members, or -", example: "api-token"),
             ParameterDefinition(name: "from_backup", kind: .text, help: "with --join: backup that has the site's files", example: "latest"),
-            BackupOperations.directory, BackupOperations.identity,
+            BackupOperations.directory, BackupOperations.identity, kit,
+            ParameterDefinition(name: "override", kind: .textList, help: "skip this check", example: "unauthenticated"),
             ParameterDefinition(name: "out", kind: .text, help: "file to write instead of --config", example: "node1.yaml"),
             ParameterDefinition(name: "force", kind: .flag, help: "replace an existing file"),
             ParameterDefinition(

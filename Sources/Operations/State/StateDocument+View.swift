@@ -29,7 +29,7 @@ extension StateDocument {
                     id: $0.id, name: OperationRow($0).name, by: view.actor(of: $0), startedAt: $0.startedAt, phase: $0.phase, from: $0.from,
                     to: $0.to, automatic: $0.isAutomatic)
             })
-        backup = Backup(BackupStanding(view))
+        backup = Backup(view)
         versions = Versions(view)
         config = Configuration(drift: false, invalidNodes: [])
         standby = Standby(view)

@@ -102,6 +102,16 @@ package struct StateDocument: Codable, Sendable {
         package var countGood: Int
         @Nullable package var lastDrillAt: String? = nil
         @Nullable package var drillAgeSeconds: Double? = nil
+        /// `pgbackrest` if `backup --data` can back the table data up; absent otherwise.
+        package var dataTool: String?
+        /// Of the newest data backup in the repository that has waited longest for one; absent if none is known.
+        package var dataAgeSeconds: Double?
+        /// Why a data backup is missing, or that the last one failed; absent otherwise.
+        package var dataProblem: String?
+        /// Why WAL does not reach the repositories, or is not seen there; absent otherwise.
+        package var archiveProblem: String?
+        /// As the primary last saw them, for its major version; absent if it has not.
+        package var recoverable: [RecoverablePeriod]?
     }
     package struct Versions: Codable, Sendable {
         @Nullable package var min: String? = nil

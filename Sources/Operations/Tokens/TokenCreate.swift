@@ -14,7 +14,7 @@ package enum TokenCreateOperation: CatalogueOperation {
     package static let definition = OperationDefinition(
         name: "token.create", summary: "create a named API token",
         discussion: """
-            The value is printed once; the cluster stores only a digest. `read` permits reads when `api.protect_reads` is set, `operate` \
+            The value is printed once; the cluster stores only a digest. `read` permits reads, `operate` \
             everything that is not destructive, and `admin` everything. Managing API tokens needs an admin token or the Unix socket.
             """,
         parameters: [

@@ -21,13 +21,17 @@ package struct TokenListOutput: OperationOutput {
         package var createdAt: String
         package var createdBy: String
         @Nullable package var rotatedAt: String?
+        /// Restored from a backup: it works again after `token rotate`. Absent otherwise.
+        package var disabled: Bool?
     }
     package var tokens: [Row]
     package var capturedAt: String
 
     package init(_ view: ClusterView) {
         tokens = view.tokens.map {
-            Row(name: $0.name, role: $0.role, createdAt: $0.createdAt, createdBy: $0.createdBy, rotatedAt: $0.rotatedAt)
+            Row(
+                name: $0.name, role: $0.role, createdAt: $0.createdAt, createdBy: $0.createdBy, rotatedAt: $0.rotatedAt,
+                disabled: $0.fingerprint == TokenView.disabledFingerprint ? true : nil)
         }
         capturedAt = view.capturedAt
     }
@@ -37,7 +41,8 @@ package struct TokenListOutput: OperationOutput {
         var table = TextTable("NAME", "ROLE", "AGE", "CREATED BY", "ROTATED")
         for row in tokens {
             let age = WallTime.seconds(from: row.createdAt, to: capturedAt).map(DecimalText.age) ?? "-"
-            table.add(row.name, row.role.rawValue, age, row.createdBy, row.rotatedAt.orDash)
+            let rotated: String = row.disabled == true ? "disabled by a restore, until `token rotate`" : row.rotatedAt.orDash
+            table.add(row.name, row.role.rawValue, age, row.createdBy, rotated)
         }
         return table.text
     }

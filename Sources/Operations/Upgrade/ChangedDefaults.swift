@@ -25,7 +25,7 @@ package struct ChangedDefaults: Sendable {
     }
 
     var changes: [String] {
-        [turnsSynchronous, blocksCommits, leavesSite, clonesOnlyReplica, asksUpstream].compactMap { $0 } + Self.general
+        [turnsSynchronous, blocksCommits, leavesSite, clonesOnlyReplica, asksUpstream, needsUpstreamTLS].compactMap { $0 } + Self.general
     }
 
     /// The state of an earlier version does not tell whether these apply.
@@ -37,6 +37,12 @@ package struct ChangedDefaults: Sendable {
         "sessions with client_min_messages above warning will commit more slowly through the proxy",
         "logical consumers will wait for the synchronous replicas, and a lost permanent logical slot will not be created again",
         "replicas will retain WAL that is not archived yet, up to max_slot_wal_keep_size",
+        "a removed node will come back only through `peer add`, and `secrets rotate` will replace the API token too",
+        "once replication uses TLS, a server without it will not be promoted",
+        "API reads will need a token, except probes, metrics and a few on loopback; beyond loopback a token will need https://",
+        "a hand edit of pg_hba.conf on the primary will be replicated, and trust will need TLS on the server to work through a proxy",
+        "without a pgBackRest backup, doctor and backup drill will fail and backup -q will warn, unless cluster.data_backups is external",
+        "plain `pgbastion backup` will take a pgBackRest backup when one is due, unless it is given --no-data",
     ]
 
     private var clonesOnlyReplica: String? {
@@ -44,6 +50,10 @@ package struct ChangedDefaults: Sendable {
     }
 
     private var asksUpstream: String? { facts.upstream.map { _ in "standby promote will need --assume-dead if the upstream is lost" } }
+
+    private var needsUpstreamTLS: String? {
+        facts.upstream.map { _ in "the upstream will need TLS and SCRAM, unless postgresql.upstream_sslmode is set" }
+    }
 
     private var replicas: [ClusterFacts.Node] { facts.nodes.filter { !$0.isWitness && $0.mayConfirm(under: facts.primary?.name) } }
 

@@ -10,7 +10,7 @@ package struct ReleaseFacts: Codable, Sendable, Hashable {
     package var configVersion: Int = 1
     package var stateSchema: BuildInformation.SchemaRange = .init(readMin: 1, readMax: 1, write: 1)
     package var protocolRange: BuildInformation.ProtocolRange = .init(min: 1, max: 1)
-    /// Major versions of PostgreSQL, the oldest and the newest.
+    /// Major versions of PostgreSQL, the oldest and the newest. The default is that of the releases up to 1.2.0.
     package var postgres: SupportedPostgres = SupportedPostgres(oldest: 14, newest: 18)
 
     package struct SupportedPostgres: Codable, Sendable, Hashable {
@@ -30,7 +30,8 @@ package enum ReleaseTable {
         version: BuildInformation.version, featureLevel: FeatureLevel.supported,
         notes: ["a rollback to 1.2.0 stays possible", "a cluster below feature level 5 is raised to it, which activates its sites"],
         configVersion: BuildInformation.configurationVersion, stateSchema: BuildInformation.stateSchema,
-        protocolRange: BuildInformation.protocolRange)
+        protocolRange: BuildInformation.protocolRange,
+        postgres: .init(oldest: PostgresVersion.supported.lowerBound, newest: PostgresVersion.supported.upperBound))
 
     package static func release(_ version: String) -> ReleaseFacts? { all.first { $0.version == version } }
 }

@@ -143,12 +143,17 @@ package struct UpgradeReport: OperationOutput {
     package var notes: [String]
 
     init(checks: [DiagnosisResult], order: [NodeName], from: String, to: String?, notes: [String]) {
-        ready = !checks.contains { $0.result == .fail && $0.severity != .info }
-        self.checks = checks
+        (ready, self.checks) = (true, [])
         self.order = order
         self.from = from
         self.to = to
         self.notes = notes
+        add(checks)
+    }
+
+    package mutating func add(_ results: [DiagnosisResult]) {
+        checks += results
+        ready = !checks.contains { $0.result == .fail && $0.severity != .info }
     }
 
     package var text: String {

@@ -27,7 +27,7 @@ package enum HealthHistoryOperation: CatalogueOperation {
             let node = try view.requireNode(name)
             throw BastionError(
                 .preconditionFailed, "the checks of \"\(name)\" are kept on that node",
-                hint: "ask it with `--addr http://\(node.host):8080`")
+                hint: "ask it with `--addr https://\(node.host):8080`")
         }
         return HealthHistoryOutput(view, limit: try ListLimit.check(input.n, default: 10))
     }

@@ -17,11 +17,11 @@ enum MachineCommands {
         // Status 10: the node has no cluster state, so it has no position either.
         case .report: #"[ ! -e $configuration ] || pgbastion raft recover -o json || [ $? = 10 ]"#
         case .check: check
-        // A daemon that the command starts must not inherit the lock.
-        case .run: #"DEBIAN_FRONTEND=noninteractive sh -ec "$command" 9>&-"#
+        // A daemon that the command starts must not inherit the lock. DPKG_FORCE replaces dpkg's defaults, so it repeats them.
+        case .run: #"DEBIAN_FRONTEND=noninteractive DPKG_FORCE=security-mac,downgrade,confold sh -ec "$command" 9>&-"#
         // It leaves no status: only the next boot proves its success.
         case .reboot: "systemctl reboot; exit 129"
-        case .join, .context: nil
+        case .join, .context, .kit: nil
         }
     }
 
@@ -33,7 +33,7 @@ enum MachineCommands {
         case .start, .restart: hasSystemd + "\n" + hasProgram
         case .run: #"sh -nc "$command""#
         case .reboot: #"systemctl is-enabled --quiet pgbastion || fail "pgbastion.service would not start at boot: enable it""#
-        case .reset, .migrate, .archive, .setAside, .report, .join, .context: hasProgram
+        case .reset, .migrate, .archive, .setAside, .report, .join, .context, .kit: hasProgram
         }
     }
 
@@ -55,7 +55,7 @@ enum MachineCommands {
         """#
 
     /// Limit: the package, the unpacked program, and the installed one beside the old need about four times the program's size.
-    /// Status 78 is that of an invalid configuration.
+    /// Status 78 is that of an invalid configuration. If the scratch directory is mounted `noexec`, a copy is run.
     private static let checkRelease: String = #"""
         echo "$sha256  $work/payload" | sha256sum --check --status || fail "the file arrived damaged"
         for place in /var/tmp /usr/bin; do
@@ -81,8 +81,12 @@ enum MachineCommands {
         fi
         chmod 755 "$work/payload"
         if [ -e $configuration ] && [ -z "$initial" ]; then
-            "$work/payload" config validate $configuration >"$work/errors" 2>&1 || [ $? != 78 ] ||
-                fail "that version refuses $configuration: $(cat "$work/errors")"
+            trial=$work/payload verdict=0
+            [ -x "$trial" ] || { trial=$(mktemp -p /usr/bin .pgbastion-trial.XXXXXX); install -m 0700 "$work/payload" "$trial"; }
+            "$trial" config validate $configuration >"$work/errors" 2>&1 || verdict=$?
+            [ "$trial" = "$work/payload" ] || rm -f "$trial"
+            [ $verdict != 78 ] || fail "that version refuses $configuration: $(cat "$work/errors")"
+            [ $verdict = 0 ] || fail "the program does not run on this machine (status $verdict): $(cat "$work/errors")"
         fi
         """#
 

@@ -24,13 +24,18 @@ struct MachineExecutor {
 
     /// - Parameter reports: Where the answer of `machine.report` is kept.
     /// - Throws: `unavailable` only if nothing was run.
-    func perform(_ request: StepRequest, reports: SurvivorReports) async throws(BastionError) -> JSONValue {
+    func perform(_ request: StepRequest, reports: SurvivorReports, fencing: UInt64?) async throws(BastionError) -> JSONValue {
         let (call, machine): (OperationInvocation, NodeMachine) = (request.invocation, try machine(of: request.invocation))
         let output: NodeMachine.Output
         switch try Self.kind(of: call) {
         case .context:
-            let settings: PeerSettings = try await RemoteRunNode(machine: machine).settings()
-            output = NodeMachine.Output(text: try ClusterContextFiles(contexts: contextsPath, state: state).save(settings), errorLines: [])
+            let files: ClusterContextFiles = ClusterContextFiles(contexts: contextsPath, state: state)
+            let text: String = try await files.saveContext(of: RemoteRunNode(machine: machine), runID: call.runID, fencing: fencing)
+            output = NodeMachine.Output(text: text, errorLines: [])
+        case .kit:
+            let files: ClusterContextFiles = ClusterContextFiles(contexts: contextsPath, state: state)
+            let text: String = try await files.saveKit(of: RemoteRunNode(machine: machine), repository: call.text("repo"))
+            output = NodeMachine.Output(text: text, errorLines: [])
         case .check: output = try await machine.read(try await script(of: call), timeout: request.timeout)
         case let kind:
             output = try await machine.change(
@@ -44,7 +49,7 @@ struct MachineExecutor {
         let call: OperationInvocation = request.invocation
         do throws(BastionError) {
             let kind: MachineOperations.Kind = try Self.kind(of: call)
-            guard kind != .check, kind != .context else { return .neverHeard }
+            guard kind != .check, kind != .context, kind != .kit else { return .neverHeard }
             let record = await (try machine(of: call)).record(
                 of: request.attemptID, until: .now + request.timeout, reboots: kind == .reboot)
             return record.outcome { (output) throws(BastionError) in try result(of: call, output: output, reports: reports) }

@@ -41,7 +41,7 @@ struct MachineScript: Sendable {
     }
 
     private static let start: String = #"""
-        echo \#(SSHDestinations.startMarker)
+        \#(SSHDestinations.announcement)
         PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
         cd /
         end() { printf '\n%s\n' "\#(endMarker)$1"; exit; }

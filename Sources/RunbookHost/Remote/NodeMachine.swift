@@ -120,10 +120,11 @@ struct NodeMachine: Sendable {
                 failures.append("\(place): \(Self.shown(outcome.errorLines.last ?? "no answer"))")
                 continue
             }
-            guard let end = printed.ranges(of: "\n" + MachineScript.endMarker).last else { return .lost(outcome.errorLines.last ?? "") }
+            let errors: [String] = SSHDestinations.scriptErrors(in: outcome.errorLines)
+            guard let end = printed.ranges(of: "\n" + MachineScript.endMarker).last else { return .lost(errors.last ?? "") }
             let word: String = String(printed[end.upperBound...].prefix { !$0.isNewline })
             let output: Output = Output(
-                destination: destination, text: String(printed[start.upperBound..<end.lowerBound]), errorLines: outcome.errorLines)
+                destination: destination, text: String(printed[start.upperBound..<end.lowerBound]), errorLines: errors)
             if word == MachineScript.End.stranger.rawValue, destination == nil { continue }
             return try answer(word: word, output: output)
         }
@@ -156,7 +157,7 @@ struct NodeMachine: Sendable {
 
     /// It may hold the API token, so it has no name.
     private static func unnamedFile(containing data: Data) throws(BastionError) -> OpenFile {
-        let directory: String = ExternalTool.variable("TMPDIR") ?? "/var/tmp"
+        let directory: String = TemporaryPlace.choose(bytes: TemporaryPlace.usualBytes + UInt64(data.count))
         // A write at an offset leaves the position at the start.
         guard let file = OpenFile(unnamedIn: directory), file.write(Array(data), at: 0) else {
             throw DurableFiles.failure("could not write a temporary file in", directory)

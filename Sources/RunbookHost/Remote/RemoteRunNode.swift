@@ -1,3 +1,4 @@
+import Backups
 import ClusterModel
 import Host
 import Operations
@@ -9,15 +10,23 @@ struct RemoteRunNode: OperationInvoker {
     let machine: NodeMachine
 
     /// For the repository of `backup.setup`, which stores them.
-    private static let credentialVariables: [String] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"]
+    private static var credentials: [String: String] {
+        ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].reduce(into: [:]) { $0[$1] = ExternalTool.variable($1) }
+    }
 
-    /// For a request that changes nothing on the machine.
+    /// For a request that can be repeated. The machine keeps no record of its answer.
     func ask(_ request: RunNodeRequest, timeout: Duration = .seconds(120)) async throws(BastionError) -> JSONValue {
         try RunNodeRequest.answer(in: try await machine.read(try request.script, timeout: timeout), node: machine.node)
     }
 
     func settings() async throws(BastionError) -> PeerSettings {
         try JSONText.decode(PeerSettings.self, from: try await ask(.settings))
+    }
+
+    func prepareKit(repository: String?) async throws(BastionError) -> RecoveryKit {
+        let arguments: JSONValue = ["repo": .optional(repository)]
+        return try JSONText.decode(
+            RecoveryKit.self, from: try await ask(.prepareKit(arguments: arguments.jsonText, environment: Self.credentials)))
     }
 
     func state() async throws(BastionError) -> JSONValue {
@@ -60,10 +69,7 @@ struct RemoteRunNode: OperationInvoker {
             guard let text = try Files.read(path) else { throw BastionError(.notFound, "there is no file \"\(path)\" on this machine") }
             reports.append(text)
         }
-        var environment: [String: String] = [:]
-        for name in call.operation == DataBackupOperations.setup.name ? Self.credentialVariables : [] {
-            environment[name] = ExternalTool.variable(name)
-        }
+        let environment: [String: String] = call.operation == DataBackupOperations.setup.name ? Self.credentials : [:]
         let operation: RunNodeRequest.LocalOperation = RunNodeRequest.LocalOperation(
             name: call.operation, arguments: call.arguments.jsonText, reports: reports, environment: environment, isDryRun: isDryRun,
             runID: call.runID, fencing: fencing)

@@ -1,3 +1,4 @@
+import Backups
 import ClusterModel
 import FoundationEssentials
 import Operations
@@ -39,6 +40,10 @@ enum RunNodeRequest: Codable, Sendable {
     case diagnose(input: String, reason: String)
     case settings
     case join(NodeJoining.Order)
+    /// The recovery kit for a `backup.setup` with these arguments.
+    case prepareKit(arguments: String, environment: [String: String])
+    /// That kit was saved.
+    case adoptKit(RecoveryKit)
 
     /// It prints nothing if pgbastion is not installed. Status 64 is that of a version that does not know the request.
     var script: MachineScript {

@@ -1,3 +1,4 @@
+import Backups
 import CLinux
 import ClusterModel
 import ConfigFiles
@@ -66,6 +67,14 @@ package enum RunNodeService {
                 try JSONText.decode(DoctorOperation.Input.self, from: Array(input.utf8)), path: path, reason: reason)
         case .settings: return try JSONText.value(of: try PeerSettings(configurationPath: path))
         case .join(let order): return .string(try await NodeJoining(order: order, configurationPath: path).run())
+        case .prepareKit(let arguments, let environment):
+            for (name, value) in environment { setenv(name, value, 1) }
+            let input: BackupSetupInput = try JSONText.decode(BackupSetupInput.self, from: Array(arguments.utf8))
+            let connection: BackupConnection = BackupConnection(connect: connect)
+            return try JSONText.value(of: try await KitPlan.prepare(input, configurationPath: path, connection: connection))
+        case .adoptKit(let kit):
+            try KitPlan.adopt(kit, configurationPath: path)
+            return .null
         }
     }
 
@@ -76,7 +85,7 @@ package enum RunNodeService {
             try await executor.rehearse(call)
             return .null
         }
-        let scratch: ScratchDirectory? = wanted.reports.isEmpty ? nil : try ScratchDirectory(in: "/var/tmp")
+        let scratch: ScratchDirectory? = wanted.reports.isEmpty ? nil : try ScratchDirectory(in: TemporaryPlace.choose())
         defer { scratch?.delete() }
         if let scratch {
             let files: [String] = wanted.reports.indices.map { "\(scratch.path)/survivor-\($0).json" }

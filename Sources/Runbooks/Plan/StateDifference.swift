@@ -19,7 +19,7 @@ package struct StateDifference: Sendable, Hashable {
     }
 
     private static let passing: Set<String> = [
-        "captured_at", "backup.age_seconds", "backup.drill_age_seconds", "lock.heartbeat_age_seconds",
+        "captured_at", "backup.age_seconds", "backup.data_age_seconds", "backup.drill_age_seconds", "lock.heartbeat_age_seconds",
     ]
 
     private static func compare(_ a: JSONValue, _ b: JSONValue, at path: String, into changes: inout [StateDifference]) {

@@ -63,6 +63,7 @@ extension SimulatedOperation {
             state["backup.last_success_at"] = .string(state.capturedAt)
             state["backup.age_seconds"] = .integer(0)
             state["backup.count_good"] = .integer(number)
+            if call.flag("data") { (state["backup.data_age_seconds"], state["backup.data_problem"]) = (.integer(0), .null) }
             return .record([
                 ("id", .string(id)), ("path", .string("/backup/pgbastion/\(id).tar.gz")),
                 ("series", .string(call.text("series") ?? "default")), ("verified", .bool(true)),
@@ -91,6 +92,7 @@ extension SimulatedOperation {
             .record([("ready", .bool(true)), ("checks", .array([])), ("from", state["versions.min"]), ("to", .optional(call.text("to")))])
         },
         SimulatedOperation("hba.show") { _, _ in .record([("version", .integer(1))]) },
+        SimulatedOperation("verify") { _, _ in .record([("ok", .bool(true))]) },
         SimulatedOperation("doctor") { _, _ in .record([("ok", .bool(true))]) },
         SimulatedOperation("raft.status") { state, _ in
             .record([

@@ -53,7 +53,7 @@ package struct SimulatedState: Sendable, Hashable {
     package mutating func advance(by seconds: Double) {
         guard seconds > 0, let later = WallTime.adding(seconds, to: capturedAt) else { return }
         document.setMember("captured_at", .string(later))
-        for path in ["backup.age_seconds", "backup.drill_age_seconds", "lock.heartbeat_age_seconds"] {
+        for path in ["backup.age_seconds", "backup.data_age_seconds", "backup.drill_age_seconds", "lock.heartbeat_age_seconds"] {
             if let age = self[path].decimal { self[path] = .decimal(age + seconds) }
         }
         if let until = self["paused.until"].string, self["paused.active"].bool == true, until <= later { clearPause() }

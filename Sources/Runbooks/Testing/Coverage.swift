@@ -20,7 +20,7 @@ package struct Coverage {
     /// Runbooks without a case in the sandbox: it has no machines, second cluster, data backup, Patroni or second PostgreSQL.
     static let exemptFromSandbox: Set<String> = [
         "blue-green-cutover", "restore-from-backup", "pitr", "migrate-from-patroni", "major-upgrade", "create-cluster",
-        "evacuate-site", "return-to-site", "recover-lost-site",
+        "evacuate-site", "return-to-site", "recover-lost-site", "change-collation",
     ]
 
     package var findings: [RunbookDiagnostic] {

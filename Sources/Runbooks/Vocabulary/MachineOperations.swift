@@ -17,6 +17,7 @@ package enum MachineOperations {
         case run = "machine.run"
         case reboot = "machine.reboot"
         case context = "machine.context"
+        case kit = "machine.kit"
     }
 
     package static func contains(_ operation: String) -> Bool { Kind(rawValue: operation) != nil }
@@ -65,7 +66,11 @@ package enum MachineOperations {
                 parameters: [ParameterDefinition(name: "command", kind: .text, help: "for `sh -e`; never a secret", isRequired: true)],
                 risk: .disruptive)
         case .reboot: make(kind, summary: "reboot the machine, and wait until it has booted", risk: .disruptive)
-        case .context: make(kind, summary: "save the node's API token, CA and pgBackRest configuration here, as its cluster's context")
+        case .context: make(kind, summary: "save the cluster's CA and a named admin token here, as its context")
+        case .kit:
+            make(
+                kind, summary: "save here the recovery kit for the `backup.setup` that follows on that node",
+                parameters: [ParameterDefinition(name: "repo", kind: .text, help: "as for `backup setup`")])
         case .migrate:
             make(
                 kind, summary: "run one step of the migration from Patroni; `check` first writes a missing configuration",

@@ -19,7 +19,7 @@ struct ContextAddCommand: LocalCommand {
         // Kept for every directory that commands are typed in later.
         func path(_ name: String) -> String? { arguments.text(name).map { Paths.absolute($0, home: environment["HOME"]) } }
         let endpoints = arguments.list("addr").flatMap { $0.split(separator: ",").map(String.init) }
-        for endpoint in endpoints { try ClientConnection.check(address: endpoint) }
+        for endpoint in endpoints { try ClientConnection.check(address: endpoint, sendsToken: path("token_file") != nil) }
         let expected = try fingerprints(arguments, endpoints)
         var entry = ClusterContext(
             name: name, endpoints: endpoints, authorityFile: path("ca"), tokenFile: path("token_file"),

@@ -36,8 +36,20 @@ extension ClientPart {
             do throws(BastionError) {
                 var report = try JSONText.decode(UpgradeReport.self, from: try answer.get())
                 guard ChangedDefaults.concern(report: report) else { return }
-                let call = OperationCall(operation: "state.export", input: .object([]), requestID: .random("cli-"), timeout: .seconds(10))
-                report.checks += ChangedDefaults(state: try await invoker.invoke(call).get()).results
+                func ask(_ operation: String, _ input: JSONValue = .object([])) async throws(BastionError) -> JSONValue {
+                    try await invoker.invoke(
+                        OperationCall(operation: operation, input: input, requestID: .random("cli-"), timeout: .seconds(30))
+                    ).get()
+                }
+                report.add(ChangedDefaults(state: try await ask("state.export")).results)
+                let security: JSONValue = try await ask(
+                    "doctor", .record([("all", .bool(true)), ("categories", .array([.string("security")]))]))
+                report.add(CommonSecret.results(report: try JSONText.decode(DoctorReport.self, from: security)))
+                let lockouts: LockedOutClients = LockedOutClients(
+                    shown: try JSONText.decode(HBAShowOperation.Output.self, from: try await ask("hba.show")),
+                    refusals: try JSONText.decode(HBARefusalsOperation.Output.self, from: try await ask("hba.refusals")),
+                    diff: try JSONText.decode(HBADiffOperation.Output.self, from: try await ask("hba.diff")))
+                report.add(lockouts.results)
                 answer.data = try JSONText.value(of: report)
             } catch {
                 answer.warnings.append("could not tell which defaults change for this cluster: \(error)")

@@ -16,7 +16,7 @@ struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {
         try await commands(arguments, terminal).rehearse(definition, arguments.input(of: definition.parameters))
     }
 
-    /// Cron: with `-q` a backup that succeeds says nothing.
+    /// Cron: with `-q` a backup that succeeds says nothing, unless the table data has no backup.
     func run(_ arguments: ParsedArguments, terminal: Terminal) async throws(BastionError) -> OperationResult {
         let result = try await commands(arguments, terminal).run(definition, arguments.input(of: definition.parameters))
         let isSilent = arguments.flag("quiet") && definition.risk != .reads && definition.name.hasPrefix("backup.")
@@ -31,6 +31,6 @@ struct OfflineCommand: ConnectedLocalCommand, ConfirmedLocalCommand {
             connect: { [surroundings] () throws(BastionError) in
                 guard let surroundings else { throw BastionError(.internal, "no daemon address was given") }
                 return try surroundings.invoker(arguments)
-            }, note: { if !isQuiet { terminal.note($0) } })
+            }, note: { if !isQuiet { terminal.note($0) } }, warnOperator: { terminal.note($0) })
     }
 }

@@ -39,7 +39,10 @@ struct SandboxStartCommand: LocalCommand {
         defer { listening.cancel() }
         let starting = Task {
             do throws(BastionError) {
-                if try await sandbox.start() { try await sandbox.prepareClients() }
+                if try await sandbox.start() {
+                    try await sandbox.prepareClients()
+                    try await sandbox.declareExternalDataBackups()
+                }
                 continuation.yield(.started)
             } catch {
                 continuation.yield(.failed(error))

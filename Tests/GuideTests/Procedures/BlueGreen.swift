@@ -10,7 +10,9 @@ extension GuideCluster {
         try run.block("Upgrading PGBastion / Blue-Green Upgrade (Zero Downtime)", 1) { block in
             let health = try block.run(2, on: first)
             try hold(health.contains("\"status\": \"ok\""), health)
-            let replication = try block.run(3, on: first)
+            try first.write(try new.succeed("cat \(GuideCluster.authority)"), to: "/root/new-cluster.crt")
+            let secured = GuideRun.Substitution.secured("new-cluster:8080", authority: "/root/new-cluster.crt", addsToken: true)
+            let replication = try block.run(3, on: first, substituting: [secured])
             try hold(replication.contains("\"streaming\": true") && replication.contains("\"primary\": null"), replication)
             block.note("1 and 4 are for the operator: `standby_cluster` in the new configuration; fence, wait, `standby promote`")
         }

@@ -57,8 +57,10 @@ extension GuideCluster {
             try block.run(1, on: third)
             try configure(third, name: "recovered-node")
             try block.run(3, on: third)
-            for machine in lab.machines { try machine.succeed("grep -q leader /etc/hosts || echo '10.0.1.2 leader' >> /etc/hosts") }
-            let output = try block.run(4, on: third)
+            // The guide's `leader` stands for that node's name, which its certificate has. The new node lacks the cluster's CA so far.
+            let secured = GuideRun.Substitution(
+                text: "http://leader:8080", replacement: "--cacert \(GuideCluster.authority) https://node2:8080")
+            let output = try block.run(4, on: lab["node2"], substituting: [secured])
             try hold(output.contains("peer added"), output)
         }
         try eventually("recovered-node to be a voter that streams", seconds: 120) {

@@ -22,7 +22,8 @@ extension GuideCluster {
         try makeLeader("node1")
         try run.block("Upgrading PGBastion / Rolling Upgrade (Recommended)", 1) { block in
             // The block is one script: its variables go from step to step.
-            let script = try [1, 2, 3, 4, 5].map { try block.text($0) }.joined(separator: "\n")
+            let secured = GuideRun.Substitution.secured("$LEADER:8080", authority: GuideCluster.authority)
+            let script = try [1, 2, 3, 4, 5].map { try block.text($0, $0 == 3 ? [secured] : []) }.joined(separator: "\n")
             let result = first.run("cd /root; " + script, environment: ["AUTH_TOKEN": GuideCluster.token], limit: .seconds(240))
             try hold(result.status == 0, "\(result.output) \(result.errors)")
             let lines = result.output.split(separator: "\n")

@@ -3,6 +3,8 @@ struct GuideCluster: Sendable {
     /// The token in the guide's configuration.
     static let token = "your-secure-token-here"
 
+    static let authority = "/var/lib/pgbastion/certificates/authority.crt"
+
     let lab: Lab
     let run: GuideRun
 

@@ -8,6 +8,12 @@ final class GuideRun: Sendable {
     struct Substitution: Sendable {
         var text: String
         var replacement: String
+
+        /// K10: a line to another machine's API needs `https`, the CA that `authority` names, and a token.
+        static func secured(_ url: String, authority: String, addsToken: Bool = false) -> Substitution {
+            let token = addsToken ? "-H \"Authorization: Bearer $AUTH_TOKEN\" " : ""
+            return Substitution(text: "http://\(url)", replacement: "--cacert \(authority) \(token)https://\(url)")
+        }
     }
 
     struct Entry: Sendable {

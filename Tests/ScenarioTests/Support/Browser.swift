@@ -73,6 +73,9 @@ final class Browser {
 
     func load(_ url: String) throws { _ = try call("Page.navigate", #"{"url":\#(quoted(url))}"#) }
 
+    /// Runs `script` in every document before that document's own scripts.
+    func prepare(_ script: String) throws { _ = try call("Page.addScriptToEvaluateOnNewDocument", #"{"source":\#(quoted(script))}"#) }
+
     /// The value of a JavaScript expression as text.
     func evaluate(_ expression: String) throws -> String {
         let outcome = try call(
