@@ -77,7 +77,7 @@ test-pending: setup ## list what `make test-long` would run, with the last durat
 
 test-%: setup program lab-package $(PATRONI:%=.build/patroni-%) ## the tests with a marker of Tests/pytest.ini: make test-recovery K=membership
 	@$(INSTALL) $(LONG_TEST_PACKAGES)
-	$(PYTEST) -m $(subst -,_,$*) $(if $(filter postgres guide,$*),--build "$(BUILD_TESTS)")
+	$(PYTEST) -m $(subst -,_,$*) --build "$(BUILD_TESTS)"
 	$(if $(filter runbooks,$*),Tests/Recovery/runbook_table.py)
 
 # Only the core is compiled. With the static standard library the simulator takes a third less time.
@@ -118,8 +118,9 @@ program: ## release build of what is installed and tested: .build/install/pgbast
 	@packaging/link.sh $(SWIFT)c $(INSTALL_BUILD)
 	@packaging/stamp.sh $(INSTALL_BUILD)/pgbastion.linked $(PROGRAM)
 
+# `--build-tests` would also compile the plugins of other packages, and their modules that nothing imports.
 tests:
-	$(RELEASE_BUILD) --build-tests
+	$(RELEASE_BUILD) --product pgbastionPackageTests
 
 deb: program ## the Debian packages pgbastion and pgbastion-dbgsym, in .build/packages; `make tarball` for other systems
 	@$(INSTALL) debhelper xz-utils
@@ -149,11 +150,10 @@ bench: setup program ## outages as a client sees them; Benchmarks/README.md has 
 	$(PROGRAM) sandbox measure --rounds $(ROUNDS)
 
 bench-report: ROUNDS = 3
-bench-report: setup program $(PATRONI:%=.build/patroni-%) $(filter tests,$(SECTIONS:archive=tests)) ## beside the rivals; writes docs/performance.md
+bench-report: setup program $(filter tests,$(SECTIONS:archive=tests)) ## beside the rivals; writes docs/performance.md
 	$(if $(filter consensus growth,$(SECTIONS)),$(RELEASE_BUILD) --product pgbastion-raftstep)
 	sh Benchmarks/report/install.sh
-	$(AS_ROOT) env PYTHONPATH=$(CURDIR)/Tests LAB_PATRONI=$(abspath $(PATRONI:%=.build/patroni-%)) \
-		python3 Benchmarks/report $(if $(QUICK),--quick) --rounds $(ROUNDS) $(SECTIONS)
+	$(AS_ROOT) env PYTHONPATH=$(CURDIR)/Tests python3 Benchmarks/report $(SECTIONS) $(if $(QUICK),--quick) --rounds $(ROUNDS) $(OPTIONS)
 
 bench-backup: setup program tests
 	bash Benchmarks/backup.sh $(PROGRAM)

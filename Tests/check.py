@@ -130,7 +130,7 @@ def main() -> int:
             return 0 if measure(options.times, options) else 1
         targets = {"TidyTests", *options.tests} if options.tests else select(changed_files(REPOSITORY, options.base))
         if slow := targets & SLOW - set(options.tests):
-            print(f"check: left out for `make test`, or for TESTS: {' '.join(sorted(slow))}")
+            print(f"check: left out for the `test` targets, or for TESTS: {' '.join(sorted(slow))}")
         check(targets - slow, options)
     except subprocess.CalledProcessError as error:
         print(f"check: failed: {shlex.join(map(str, error.cmd))}\n{error.stderr or ''}".rstrip(), file=sys.stderr)

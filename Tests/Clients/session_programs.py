@@ -171,10 +171,10 @@ DEFAULT_CHANGES = [
     "ALTER DATABASE {database} SET default_transaction_read_only = on",
     "ALTER DATABASE {database} SET statement_timeout = '1min'",
     "ALTER DATABASE {database} RESET work_mem",
-    function("replaced", "PERFORM set_config('replaced.other', v, false)"),
 ]
 # These may end any session.
 DISRUPTIVE_CHANGES = [
+    function("replaced", "PERFORM set_config('replaced.other', v, false)"),
     "ALTER DATABASE {database} SET app.tenant = '1'",
     "ALTER DATABASE {database} SET session_replication_role = replica",
     "CREATE UNLOGGED TABLE cache AS SELECT 1 AS entry; GRANT ALL ON cache TO PUBLIC",

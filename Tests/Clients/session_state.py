@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import json
 import signal
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -117,7 +118,7 @@ def session_state(deployment, _options):
         expect(not problems, "".join(f"\n  {problem}" for problem in problems))
         cancel_statement(deployment, connection=sessions[0][1])
     notes = sorted(note for (note,) in deployment.sql("SELECT note FROM notes"))
-    expect(notes == ["once", "short"], f"expected one row of the query string and one of the short transaction, found {notes}")
+    expect(notes == ["early", "once", "short"], f"expected one row of the query string and of each committed transaction, found {notes}")
     return f"{len(sessions)} kinds of sessions moved twice, {len(CASES) - len(sessions)} ended with 57P01"
 
 
@@ -145,6 +146,9 @@ def invisible_state(deployment, _options):
         for number, (schema, _) in enumerate(DATABASES):
             deployment.sql(f"CREATE DATABASE holds{number}")
             deployment.sql(schema, database=f"holds{number}")
+            # An extension's script alters functions. The statistics learn of that at its backend's exit, which must precede the login.
+            backends = f"SELECT pid FROM pg_stat_activity WHERE datname = 'holds{number}' AND application_name = 'chaos'"
+            wait("the backend has exited", 30, lambda backends=backends: not deployment.sql(backends))
             connection = Connection(deployment.nodes[0].writes, user=USER, database=f"holds{number}", password=PASSWORD)
             sessions.append(stack.enter_context(contextlib.closing(connection)))
         deployment.wait_for_replicas()
@@ -153,6 +157,67 @@ def invisible_state(deployment, _options):
             with pytest.raises(ConnectionError, match=f"57P01.*{reason}") if reason else contextlib.nullcontext():
                 connection.value("SELECT 1")
     deployment.sql(*(f"DROP DATABASE holds{number} WITH (FORCE)" for number in range(len(DATABASES))))
+
+
+SETTER = "CREATE OR REPLACE FUNCTION enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('{}', '7', false) $$"
+# What happens in a database before a session's login, before its call of the function, and after that; and whether it moves.
+HISTORIES = [
+    ([SETTER.format("a.b")], [], ["DROP FUNCTION enter"], ENDS),
+    ([SETTER.format("a.b")], [], [SETTER.format("c.d")], ENDS),
+    ([], [SETTER.format("a.b")], ["DROP FUNCTION enter"], ENDS),
+    ([], [SETTER.format("a.b")], [], MOVES),
+]
+
+
+def changed_functions(deployment, _options):
+    """The catalog no longer tells what the session has set, and a later function could read it."""
+    with contextlib.ExitStack() as stack:
+        sessions = []
+        for number, (before_login, before_call, after_call, _) in enumerate(HISTORIES):
+            database = f"changes{number}"
+            deployment.sql(f"CREATE DATABASE {database}")
+            deployment.sql("SELECT", *before_login, database=database)
+            connection = Connection(deployment.nodes[0].writes, user=USER, database=database, password=PASSWORD)
+            sessions.append(stack.enter_context(contextlib.closing(connection)))
+            connection.value("SELECT 1")
+            deployment.sql("SELECT", *before_call, database=database)
+            connection.value("SELECT enter()")
+            deployment.sql("SELECT", *after_call, database=database)
+        deployment.wait_for_replicas()
+        deployment.switch_over()
+        for connection, (*_, fate) in zip(sessions, HISTORIES, strict=True):
+            with pytest.raises(ConnectionError, match="57P01.*changed or dropped") if fate == ENDS else contextlib.nullcontext():
+                expect(connection.value("SHOW a.b") == "7", "the setting has not moved")
+    deployment.sql(*(f"DROP DATABASE changes{number} WITH (FORCE)" for number in range(len(HISTORIES))))
+
+
+def released_sessions(deployment, _options):
+    """Many idle sessions leave the primary while it still serves. They get back there if the switchover is given up."""
+    primary = deployment.primary()
+    target = deployment.nodes[primary.number % len(deployment.nodes)]
+    remaining = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'released'"
+    with contextlib.ExitStack() as stack:
+        # A proxy releases its sessions if it has 32, and only after its own long transactions.
+        proxies = [deployment.nodes[0]] + [deployment.nodes[1]] * 60
+        blocker, *sessions = (stack.enter_context(contextlib.closing(deployment.connect(node))) for node in proxies)
+        for connection in sessions:
+            connection.value("SET work_mem = '7MB'; SET application_name = released")
+
+        def expect_sessions_on(node):
+            found = {(connection.value("SHOW port"), connection.value("SHOW work_mem")) for connection in sessions}
+            expect(found == {(str(node.port), "7MB")}, f"on {node.name}, the sessions have ports and work_mem {found}")
+
+        deployment.wait_for_replicas()
+        # Its transaction keeps the primary running for the drain timeout.
+        blocker.value("BEGIN")
+        started = json.loads(primary.pgbastion("switchover", "--to", target.name, "--yes", "--no-wait", "-o", "json").stdout)
+        wait("most sessions have left the primary", 30, lambda: int(primary.ask(remaining)) < len(sessions) // 2)
+        primary.pgbastion("op", "cancel", started["data"]["operation_id"], "--yes")
+        blocker.value("COMMIT")
+        expect_sessions_on(primary)
+        account = deployment.switchover_sessions()
+        expect((account["moved"], account["ended"]) == (len(sessions) + 1, 0), f"{account}")
+        expect_sessions_on(deployment.primary())
 
 
 def backend_of(deployment, name):
@@ -164,7 +229,7 @@ def chosen_sessions(deployment, _options):
     """Only the listed role moves, with the listed setting. The result, the metrics and the log account for all sessions."""
     deployment.sql(
         f"CREATE ROLE stays LOGIN PASSWORD '{PASSWORD}'", "CREATE UNLOGGED TABLE cache AS SELECT 1",
-        "CREATE FUNCTION dropped() RETURNS text LANGUAGE sql AS $$ SELECT set_config('unseen.name', '7', false) $$")
+        "CREATE TABLE dropped (mark text DEFAULT set_config('unseen.name', '7', false))", "GRANT ALL ON dropped TO PUBLIC")
     settings = f"proxy: {{move_sessions: false, move_roles: [{USER}], custom_settings: [unseen.name], move_despite_unlogged: true, "
     before = [deployment.metric("proxy_sessions_moved_total", result) for result in ("moved", "ended")]
     deployment.edit("proxy: {", settings)
@@ -173,8 +238,8 @@ def chosen_sessions(deployment, _options):
         with contextlib.ExitStack() as stack:
             users = (USER, "stays", USER)
             listed, other, slow = (stack.enter_context(contextlib.closing(deployment.connect(node, user))) for user in users)
-            listed.value("SELECT dropped()")
-            deployment.sql("DROP FUNCTION dropped")
+            listed.value("INSERT INTO dropped DEFAULT VALUES")
+            deployment.sql("DROP TABLE dropped")
             slow.value("SET application_name = slow")
             account = switch_over_beside_stopped(deployment, backend_of(deployment, "slow"))
             expect(listed.value("SHOW unseen.name") == "7", "the listed setting has not moved")
@@ -221,6 +286,7 @@ def undone_switchover(deployment, _options):
         finally:
             send(receiver, signal.SIGCONT)
         expect(done.returncode != 0 and deployment.primary() is primary, f"the switchover was not undone: {done.stdout} {done.stderr}")
+        expect(f"sessions: {len(sessions)} moved to a new server process, 0 ended" in done.stderr, f"the outcome is {done.stderr}")
         for number, connection in enumerate(sessions):
             found = connection.value("SHOW port"), connection.value("SHOW work_mem")
             expect(found == (str(primary.port), "7MB"), f"after the undo, a session has port and work_mem {found}")
@@ -257,20 +323,25 @@ def is_shutdown(error):
 
 
 def switch_over_with_short_transaction(deployment, connect):
-    """A transaction that is open when the proxies begin to hold statements still commits, and its session then moves. A statement that is
-    canceled while it is held is canceled on the new primary."""
-    connection, observer, canceled = connect(1), connect(2), connect(2)
-    connection.value("BEGIN; INSERT INTO notes VALUES ('short')")
+    """A transaction that is older than the switchover commits before the hold. One that is open when the proxies begin to hold statements
+    still commits. Both sessions then move. A statement that is canceled while it is held is canceled on the new primary."""
+    early, slow, connection, observer, canceled = (connect(number) for number in (1, 1, 1, 2, 2))
+    early.value("BEGIN; INSERT INTO notes VALUES ('early')")
     problems = []
     with ThreadPoolExecutor() as pool:
         switchover = pool.submit(deployment.switch_over)
+        # This shows the last step before the hold, which waits only for the transactions that were open at its start.
+        wait("long statements are paused", 60, lambda: switchover.done() or is_held(slow, "SELECT pg_sleep(0.15)", within=1))
+        connection.value("BEGIN; INSERT INTO notes VALUES ('short')")
+        early.value("COMMIT")
         wait("the switchover holds statements", 60, lambda: switchover.done() or is_held(observer))
         canceled.socket.sendall(message(b"Q", string("SELECT pg_sleep(600)")))
         cancel = pool.submit(canceled.cancel)
         try:
             connection.value("COMMIT")
             port = switchover.result().port
-            expect(connection.value("SHOW port") == str(port), "a session stayed on the old primary after its transaction")
+            for session in (early, connection):
+                expect(session.value("SHOW port") == str(port), "a session stayed on the old primary after its transaction")
         except (OSError, SQLError) as error:
             problems.append(f"a transaction within the drain timeout: {error}")
         switchover.result()
@@ -280,9 +351,9 @@ def switch_over_with_short_transaction(deployment, connect):
     return problems
 
 
-def is_held(connection):
+def is_held(connection, statement="SELECT 1", within=0.5):
     try:
-        connection.value("SELECT 1", within=0.5)
+        connection.value(statement, within=within)
         return False
     except TimeoutError:
         return True

@@ -17,7 +17,7 @@ from pgbouncer import documented_configuration
 from Postgres import servers
 from proxy_process import proxy_process
 from random_sessions import random_sessions
-from session_state import chosen_sessions, invisible_state, session_state, undone_switchover
+from session_state import changed_functions, chosen_sessions, invisible_state, released_sessions, session_state, undone_switchover
 
 pytestmark = [loopback, pytest.mark.clients, without_backups_and_runbooks, *needs_postgres(18)]
 ACCESS_PARTS = [connection_strings, differential, client_identity, certificates, client_certificates, tls_limits]
@@ -70,6 +70,7 @@ def test_random_sessions(lab, version, sessions):
 
 @needs(node_modules)
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("part", [*ACCESS_PARTS, *MOVE_PARTS, undone_switchover, proxy_process, documented_configuration])
+@pytest.mark.parametrize(
+    "part", [*ACCESS_PARTS, *MOVE_PARTS, changed_functions, released_sessions, undone_switchover, proxy_process, documented_configuration])
 def test_part(lab, part):
     run_parts(lab, [part], is_short=False, seed=numbers("SEED", [random.randrange(1 << 31)])[0])

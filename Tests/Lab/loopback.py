@@ -15,6 +15,7 @@ from Postgres import servers
 from . import commands, invariants
 from .commands import SOURCE, Failure, expect, run
 from .machine import send
+from .namespaces import make_reachable
 from .replication import HAS_RECONNECTED, parse_lsn
 from .wire import SQLError, Session, get
 
@@ -46,7 +47,7 @@ def first_value(rows):
 
 
 class LoopbackLab:
-    """To be used in `namespaces.inside`. Between `open` and `close` this process is user postgres, who may not see the source tree."""
+    """To be used in `namespaces.inside`. Between `open` and `close` this process is user postgres."""
 
     def __init__(self, program, results):
         self.original, self.results = program, results
@@ -60,6 +61,8 @@ class LoopbackLab:
         run("install", "-D", self.original, self.program)
         # The program finds ./runbooks, as it would the installed ones.
         shutil.copytree(SOURCE / "runbooks", self.program.parent / "runbooks")
+        # conda-forge's PostgreSQL lies in the source tree, and finds its files only there.
+        make_reachable(SOURCE / ".build")
         if DEBIAN.is_dir():
             run("mount", "-t", "tmpfs", "-o", "mode=0755", "none", DEBIAN)
             shutil.chown(DEBIAN, "postgres", "postgres")

@@ -2,8 +2,11 @@
 
 import ctypes
 import os
+import pathlib
 import signal
+import stat
 import sys
+import tempfile
 
 from .commands import run
 
@@ -32,6 +35,24 @@ def make_mounts_private():
     """What this process mounts from now on disappears with it."""
     _unshare(ctypes.CDLL(None, use_errno=True), NEW_MOUNTS)
     run("mount", "--make-rprivate", "/")
+
+
+def make_reachable(path):
+    """Lets every user of this namespace pass through the directories above `path`, such as a private home."""
+    for directory in reversed(path.parents):
+        if directory.stat().st_mode & stat.S_IXOTH:
+            continue
+        cover = pathlib.Path(tempfile.mkdtemp(dir="/run"))
+        run("mount", "-t", "tmpfs", "-o", "mode=0711", "none", cover)
+        for entry in filter(pathlib.Path.exists, directory.iterdir()):
+            place = cover / entry.name
+            if entry.is_dir():
+                place.mkdir()
+            else:
+                place.touch()
+            run("mount", "--rbind", entry, place)
+        run("mount", "--move", cover, directory)
+        cover.rmdir()
 
 
 def _interrupt(*_):

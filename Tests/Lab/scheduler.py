@@ -61,7 +61,7 @@ class Scheduler:
                 self.announce(waiting)
             if self.options.list:
                 return
-            if self.options.build:
+            if self.options.build and any(item.get_closest_marker("swift") for item in waiting):
                 self.build = subprocess.Popen(self.options.build, shell=True, cwd=SOURCE, stdin=subprocess.DEVNULL, **CALLER)
             self.prepare(waiting)
             while waiting or self.running:

@@ -119,7 +119,9 @@ def main() -> int:
             install_tools()
         for command, files in linter_runs(root, only=changed_files(root, arguments.base) if arguments.changed else None):
             if files:
-                status = subprocess.run([*command, "--", *files], cwd=root, timeout=TIMEOUT_SECONDS).returncode
+                # The benchmarks import the lab's modules.
+                environment = os.environ | {"MYPYPATH": str(root / "Tests")}
+                status = subprocess.run([*command, "--", *files], cwd=root, env=environment, timeout=TIMEOUT_SECONDS).returncode
                 print(f"lint: {Path(command[0]).name} {'FAILED' if status else 'passed'}, files checked: {len(files)}", flush=True)
                 failed |= status != 0
     except (OSError, subprocess.SubprocessError) as error:

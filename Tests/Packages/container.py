@@ -127,13 +127,15 @@ def test(images, directory):
         with open(log_path, "w") as log:
             container.start(log)
             wait("a healthy container", 60, container.is_healthy)
-            container.sql("CREATE TABLE kept AS SELECT 7 AS number")
+            container.sql("CREATE TABLE kept AS SELECT 7 AS number; CREATE UNLOGGED TABLE carts AS SELECT 8 AS number")
+            wait("the unlogged table is noticed", 30, lambda: "carts" in container.do("pgbastion node fence node1 --dry-run")[1])
             container.stop()
             print("it served, reported its health, and ended with its first process")
             container.start(log)
             wait("a healthy container again", 60, container.is_healthy)
             found = container.sql("SELECT number FROM kept")
             expect(found == "7", f"the data are gone: {found}")
+            expect(container.sql("SELECT number FROM carts") == "8", "the unlogged table is empty")
             container.stop()
     except BaseException:
         with open(log_path) as log:

@@ -15,7 +15,7 @@ package=$(ls "$results"/pgbastion_1.0.0+test_*.deb)
 symbols=$(ls "$results"/pgbastion-dbgsym_1.0.0+test_*.deb)
 
 needs=$(dpkg-deb --field "$package" Depends)
-for library in libc6 libstdc++6 libgcc-s1 libssl3 libpq5 libsqlite3-0 libyaml-0-2 libarchive13 postgresql-common; do
+for library in libc6 libstdc++6 libgcc-s1 libssl3 libpq5 libsqlite3-0 libyaml-0-2 libarchive13 postgresql-common age; do
     [[ " $needs" == *" $library"* ]] || fail "it does not depend on $library: $needs"
 done
 
@@ -42,6 +42,8 @@ grep -q '^ExecStart=/usr/bin/pgbastion serve$' "$results/all/lib/systemd/system/
 commit=$(cut -d ' ' -f 1 "$build/pgbastion.stamp" | head -n 1)
 version=$("$results/all/usr/bin/pgbastion" version)
 [[ $version == "pgbastion "*" (commit $commit, built 20"*")" ]] || fail "it says: $version; built from $commit"
+newer=$(readelf --version-info "$results/all/usr/bin/pgbastion" | grep -oE 'GLIBC_(ABI\w*|2\.(3[5-9]|[4-9][0-9]))' | sort -u | xargs) || true
+[ -z "$newer" ] || fail "the program needs $newer, which glibc 2.34 lacks"
 identity=$(readelf -n "$results/all/usr/bin/pgbastion" | sed -n 's/.*Build ID: \(..\)\(.*\)/\1\/\2/p')
 [ -e "$results/symbols/usr/lib/debug/.build-id/$identity.debug" ] || fail "the symbols are of another program than $identity"
 

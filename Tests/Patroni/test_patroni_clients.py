@@ -12,7 +12,7 @@ from Lab import SOURCE, expect
 from Lab.commands import run
 from Lab.loopback import LONG_LEASE, free_ports, wait
 from Lab.marks import needs
-from patroni_users import request, switch_over
+from patroni_users import TOKEN, request, switch_over
 
 pytestmark = [pytest.mark.loopback, pytest.mark.migration]
 VENV = SOURCE / ".build/check-patroni"
@@ -48,6 +48,7 @@ class Clients:
     def __init__(self, directory, nodes):
         self.directory, self.program, self.nodes = directory, VENV / "bin/check_patroni", nodes
         self.results = {}
+        (directory / "netrc").write_text(f"machine 127.0.0.1 login monitoring password {TOKEN}\n")
         self.socket, self.first_port = directory / "haproxy.sock", free_ports()
         lines = ["global", f" stats socket {self.socket}", " maxconn 100", "defaults", " mode tcp"]
         lines += [f" timeout {name} 10s" for name in ("client", "server", "connect", "check")]
@@ -66,7 +67,7 @@ class Clients:
         def has_result():
             done = subprocess.run(
                 [self.program, "-e", url, "--timeout", "20", name, *map(str, options)], capture_output=True, text=True, timeout=60,
-                env=os.environ | {"no_proxy": "127.0.0.1"})
+                env=os.environ | {"no_proxy": "127.0.0.1", "NETRC": str(self.directory / "netrc")})
             if done.returncode != expected:
                 raise OSError(done.stdout.strip() or done.stderr.strip())
             return True
@@ -92,7 +93,7 @@ class Clients:
 
 
 def document(node, path):
-    return json.loads(request(node, path)[1])
+    return json.loads(request(node, path, token=TOKEN)[1])
 
 
 def quorum_commit(cluster, clients):

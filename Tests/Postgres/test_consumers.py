@@ -10,6 +10,7 @@ import signal
 import subprocess
 import threading
 import time
+from concurrent import futures
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -206,20 +207,28 @@ def test_consumers_wait_for_the_replicas(lab, replace_primary, segments_ahead):
         expect(-1 not in read(), "a consumer has a row that the new primary lacks")
 
 
-@loopback
-@pytest.mark.slots
-@pytest.mark.timeout(300)
-def test_changes_read_by_a_function_wait_for_the_replicas(lab):
+def write_ahead_of_a_strict_replica(lab, *statements):
+    """A change in slot `changes` is on the primary alone. Returns that primary, and its stopped WAL sender."""
     cluster = lab.cluster(size=2, extra=LONG_LEASE + "\nsynchronous: {mode: strict}")
     first = cluster.nodes[0]
     first.initdb(settings="wal_level = logical\n")
     cluster.start()
     first.through("CREATE TABLE changes (number int)")
     first.through("SELECT pg_create_logical_replication_slot('changes', 'test_decoding')")
+    for statement in statements:
+        first.ask(statement)
     wait("commits wait for the replica", 30, lambda: first.ask("SELECT sync_state FROM pg_stat_replication") == "quorum")
     sender = int(first.ask("SELECT pid FROM pg_stat_replication"))
     send(sender, signal.SIGSTOP)
     first.ask("SET synchronous_commit = local; INSERT INTO changes VALUES (1)")
+    return first, sender
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(300)
+def test_changes_read_by_a_function_wait_for_the_replicas(lab):
+    first, sender = write_ahead_of_a_strict_replica(lab)
     with ThreadPoolExecutor() as pool:
         answer = pool.submit(query, first.proxy, "SELECT data FROM pg_logical_slot_get_changes('changes', NULL, NULL)")
         has_run = "SELECT pid FROM pg_stat_activity WHERE state = 'idle' AND query LIKE 'SELECT data FROM pg_logical%'"
@@ -227,6 +236,25 @@ def test_changes_read_by_a_function_wait_for_the_replicas(lab):
         expect(first.through("SELECT 1") == "1" and not answer.done(), "the client has a change that the replica lacks")
         send(sender, signal.SIGCONT)
         expect(any("number[integer]:1" in row[0] for row in answer.result()), "the change is lost")
+
+
+@loopback
+@pytest.mark.slots
+@pytest.mark.timeout(300)
+def test_changes_read_through_a_view_wait_for_the_replicas(lab):
+    first, sender = write_ahead_of_a_strict_replica(
+        lab, "CREATE VIEW pending AS SELECT data FROM pg_logical_slot_peek_changes('changes', NULL, NULL)",
+        "CREATE FUNCTION pull() RETURNS SETOF text LANGUAGE sql AS 'TABLE pending'")
+    answers = []
+    with ThreadPoolExecutor() as pool:
+        def is_held():
+            answers.append(pool.submit(query, first.proxy, "SELECT pull()"))
+            return bool(futures.wait(answers[-1:], timeout=1).not_done)
+
+        wait("the proxy knows the function", 20, is_held)
+        expect(first.through("SELECT 1") == "1" and not answers[-1].done(), "the client has a change that the replica lacks")
+        send(sender, signal.SIGCONT)
+        expect(any("number[integer]:1" in row[0] for row in answers[-1].result()), "the change is lost")
 
 
 @loopback

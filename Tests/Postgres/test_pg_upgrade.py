@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
@@ -19,6 +20,7 @@ from Lab.clients import longest_pause
 from Lab.commands import run
 from Lab.loopback import DEBIAN, LONG_LEASE, PRIVATE_SOCKETS, wait
 from Lab.marks import loopback, short
+from Lab.wire import Session
 from Postgres import servers
 from Postgres.upgrade_cluster import UpgradeCluster, pair, sql
 
@@ -271,6 +273,38 @@ def create(lab, old, new, megabytes=2, uses_debian_layout=True, has_reflinks=Fal
 @pytest.mark.parametrize("old, new", [pair(15, 18, short)])
 def test_small_upgrade(lab, old, new):
     upgrade(create(lab, old, new), is_short=True)
+
+
+@pytest.mark.parametrize("old, new", [pair(15, 18)])
+def test_last_unlogged_write_is_kept(lab, old, new):
+    """The last transaction before the stop uses an unlogged sequence, whose file changes only in the shutdown checkpoint."""
+    cluster = create(lab, old, new)
+    first, _, third = cluster.nodes
+    cluster.edit("proxy: {", "proxy: {switchover_drain_timeout: 30s, ")
+    first.ask("CREATE UNLOGGED SEQUENCE tickets")
+    token = first.status()["primary"]["token"]
+    with closing(Session(first.proxy, user="postgres", within=20)) as session, ThreadPoolExecutor() as pool:
+        session.query("BEGIN", 20)
+        request = pool.submit(start_upgrade, cluster, "--no-wait")
+
+        def is_answered():
+            """A transaction is always open, but none for so long that the upgrade is refused."""
+            session.query("COMMIT; BEGIN", 20)
+            return request.done()
+
+        wait("the upgrade begins", 180, is_answered)
+        done = request.result()
+        expect(done.returncode == 0, done.stderr)
+        wait("phase hold", 120, lambda: cluster.upgrade().get("phase") == "hold")
+        session.query("SELECT nextval('tickets'); COMMIT", 20)
+    wait("the rollback", 60, lambda: cluster.upgrade().get("phase") == "rolled_back")
+    expect("unlogged relations" in cluster.upgrade()["summary"], cluster.upgrade()["summary"])
+    restored(cluster)
+    expect(first.status()["primary"]["token"] == token, "the primary was promoted again")
+    expect(third.through("SELECT nextval('tickets')") == "2", "the sequence has started again")
+
+    done = start_upgrade(cluster, "--override", "upgrade.unlogged_tables")
+    expect(done.returncode == 0, done.stderr)
 
 
 @pytest.mark.alone

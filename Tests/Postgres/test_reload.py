@@ -6,7 +6,7 @@ import signal
 import pytest
 from Lab import expect
 from Lab.loopback import wait
-from Lab.marks import loopback, short
+from Lab.marks import loopback
 
 pytestmark = [loopback, pytest.mark.postgres]
 # Enough to fill a thread's 8 MB of stack, if each reload needs room for one more copy of the configuration.
@@ -17,7 +17,6 @@ def logged_reloads(node):
     return node.log.read_bytes().count(b"event=daemon.reloaded")
 
 
-@short
 def test_daemon_survives_thousands_of_reloads(lab):
     cluster = lab.cluster(size=1)
     cluster.start()

@@ -2,7 +2,7 @@
 
 import re
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 import pytest
 from Lab.loopback import LONG_LEASE, wait
@@ -15,7 +15,7 @@ ROWS = 100
 
 def start_cluster(lab, version):
     cluster = lab.cluster(version=version, extra=LONG_LEASE)
-    cluster.edit("proxy: {", "proxy: {switchover_drain_timeout: 30s, ", reload=False)
+    cluster.edit("proxy: {", "proxy: {switchover_drain_timeout: 30s, threads: 1, ", reload=False)
     cluster.nodes[0].initdb("-k", settings="wal_level = logical\nautovacuum = off\n")
     cluster.start()
     return cluster.nodes[:2]
@@ -50,10 +50,14 @@ def create_lagging_slot(primary):
 
 @contextmanager
 def draining(primary, target):
-    """Keeps a switchover in phase `hold` with an open transaction. Yields the future result of the command."""
+    """Keeps a switchover in phase `hold` with open transactions. Yields the future result of the command.
+
+    Fewer than four on one thread of the proxy would be waited for before the hold.
+    """
     pool = ThreadPoolExecutor(1)
-    with closing(Session(primary.proxy, user="postgres")) as session:
-        session.query("BEGIN")
+    with ExitStack() as sessions:
+        for _ in range(4):
+            sessions.enter_context(closing(Session(primary.proxy, user="postgres"))).query("BEGIN")
         command = pool.submit(primary.pgbastion, "switchover", "--to", target.name, "--yes", check=False)
         pool.shutdown(wait=False)
 
@@ -72,13 +76,13 @@ def consume(node, received, up_to=None):
     node.ask(f"SELECT pg_replication_slot_advance('lagging', {end})")
 
 
-@pytest.mark.parametrize("version", [pytest.param(15, marks=short), *(pytest.param(each, marks=needs_postgres(each)) for each in (14, 18))])
+@pytest.mark.parametrize("version", [15, *(pytest.param(each, marks=needs_postgres(each)) for each in (14, 18))])
 def test_consumer_advances(lab, version):
     primary, target = start_cluster(lab, version)
     positions, received = iter(create_lagging_slot(primary)), set()
     with draining(primary, target) as command:
         consume(primary, received, up_to=next(positions))
-        wait("the copy is no longer ready", 25, lambda: target.name not in ready_on(primary, "lagging"))
+        wait("the copy is not ready", 25, lambda: target.name not in ready_on(primary, "lagging"))
 
     def consume_until_done():
         if primary.ask("SELECT pg_is_in_recovery()") == "f":
@@ -90,6 +94,33 @@ def test_consumer_advances(lab, version):
     assert 0 < len(received) < ROWS
     consume(target, received)
     assert received == set(range(ROWS))
+
+
+@pytest.mark.timeout(600)
+def test_failover_drops_a_copy_that_feedback_does_not_hold(lab):
+    """Version 15 would decode without the vacuumed rows."""
+    primary, _ = start_cluster(lab, version=15)
+    create_lagging_slot(primary)
+    replicas = [node for node in primary.cluster.nodes if node is not primary]
+
+    def is_explained():
+        return "a failover drops it" in primary.pgbastion("doctor", "replication", check=False).stdout
+
+    wait("the slot is old enough to be copied", 120, lambda: all(restart_has_copied(primary, node) for node in replicas), interval=10)
+    wait("the other copies are ready", 30, lambda: len(ready_on(primary, "recent")) == 2)
+    wait("doctor says why the copies are not ready", 30, is_explained, interval=1)
+    primary.lose_power()
+    wait("another node serves", 60, lambda: primary.cluster.primary() is not primary)
+    assert primary.cluster.primary().column("SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical'") == ["recent"]
+
+
+def restart_has_copied(primary, replica):
+    """A replica restarts by itself for slots only once in 10 minutes."""
+    count = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'lagging'"
+    if replica.ask(count) == "0":
+        primary.pgbastion("node", "restart", replica.name, "--postgres", "--yes")
+        primary.cluster.wait_until_healthy()
+    return replica.ask(count) == "1"
 
 
 def expect_undone_then_repeated(command, primary, target, slot):

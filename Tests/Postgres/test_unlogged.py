@@ -19,8 +19,8 @@ def refusal(node, *words):
     return done.stderr + done.stdout if done.returncode else ""
 
 
-def filled_cluster(lab, size=3):
-    cluster = lab.cluster(size=size, extra=LONG_LEASE)
+def filled_cluster(lab, size=3, extra=LONG_LEASE):
+    cluster = lab.cluster(size=size, extra=extra)
     cluster.start()
     primary = cluster.nodes[0]
     primary.ask(FILL)
@@ -92,6 +92,17 @@ def test_clean_stops_keep_the_rows(lab):
     node1.start()
     cluster.wait_until_healthy()
     expect(cluster.primary() is not node1, "node1 is still the primary")
+
+
+@pytest.mark.parametrize("hold", ["10s", "24s"])
+def test_daemon_that_stays_away_keeps_the_rows(lab, hold):
+    """With a restart hold that ends with the lease, and with a longer one."""
+    cluster = filled_cluster(lab, extra=f"failover: {{primary_lease: 10s, restart_hold: {hold}}}\n")
+    node1 = cluster.nodes[0]
+    node1.stop_daemon()
+    wait("the guard shuts the server down", 60, lambda: not (node1.data / "postmaster.pid").exists())
+    node1.start()
+    expect_rows(cluster)
 
 
 def test_crash_still_fails_over(lab):

@@ -127,7 +127,10 @@ SHAPES = {
                  "ALTER DATABASE locked SET default_transaction_read_only = on"]),
     "extension-with-an-update": Shape(
         14, 17, ["CREATE EXTENSION pg_stat_statements"], settings="shared_preload_libraries = '$libdir/pg_stat_statements'\n",
-        note="pg_stat_statements (1.9 to 1.11)"),
+        note="pg_stat_statements (1.9 to 1.11)", holds="SELECT extversion = '1.11' FROM pg_extension WHERE extname = 'pg_stat_statements'"),
+    "tablespace-in-the-data-directory": refused(
+        15, 18, ["COPY (SELECT WHERE false) TO PROGRAM 'mkdir inner'", "CREATE TABLESPACE inner_space LOCATION '{home}/data/inner'"],
+        "upgrade.files", "inside the data directory"),
 }
 SHORT = ["removed-setting-of-a-role"]
 
@@ -224,7 +227,7 @@ def rows(address):
     return first_value(query(address, "SELECT count(*) || ' ' || coalesce(sum(i), 0) FROM t"))
 
 
-@pytest.mark.parametrize("old, new", [pair(14, 15), pair(15, 18, short), pair(17, 18)])
+@pytest.mark.parametrize("old, new", [pair(14, 15), pair(15, 18), pair(17, 18)])
 def test_subscription_goes_on(lab, old, new):
     """With changes before, during and after the upgrade; and after a switchover, which needs the position on the replica too."""
     publisher = Publisher(lab, old)

@@ -9,6 +9,15 @@ PAGE = "docs/disaster-recovery.md"
 DATA = "/var/lib/postgresql/15/main"
 CONFIGURATION = "/etc/pgbastion/pgbastion.yaml"
 RUNBOOK = "/etc/pgbastion/runbooks.d/site.yaml"
+# Without free text, so that an unencrypted backup keeps it whole.
+RUNBOOK_TEXT = """apiVersion: pgbastion.io/v1
+kind: Runbook
+metadata: {name: site, title: Look at the cluster, risk: disruptive}
+steps:
+  - {id: look, manual: {instructions: Read the dashboard.}}
+postconditions:
+  - {id: healthy, check: cluster.healthy}
+"""
 RESTORE = "pgbastion restore latest --dir /store/state --bootstrap --confirm main"
 PGBACKREST = f"""[main]
 pg1-path={DATA}
@@ -22,17 +31,17 @@ start-fast=y
 """
 
 
-def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
-    """Has one base backup. The state backup is made by the last node."""
+def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None, parameters=""):
+    """Has one base backup. The state backup is made by the last node. `parameters` are further arguments of `pgconfig set`."""
     nodes = lab.nodes(size)
     first = nodes[0]
     for node in nodes:
         node.write("/etc/pgbackrest.conf", pgbackrest)
-        node.write(RUNBOOK, node.read("/usr/share/pgbastion/runbooks/backup-now.yaml").replace("name: backup-now", "name: site"))
+        node.write(RUNBOOK, RUNBOOK_TEXT)
         lab.configure(node, join=None if node is first else first, settings={"backup.copy_to": "/store/state"} | (settings or {}))
         node.run("systemctl enable --now pgbastion")
         if node is first:
-            enable_archiving(first)
+            enable_archiving(first, parameters)
     lab.write(10)
     base_backup(first)
     lab.wait_healthy(nodes)
@@ -42,11 +51,11 @@ def archiving_cluster(lab, size, pgbackrest=PGBACKREST, settings=None):
     return nodes
 
 
-def enable_archiving(node):
+def enable_archiving(node, parameters=""):
     node.run("pgbastion wait primary --timeout 2m")
     node.run("pgbackrest --stanza=main stanza-create", user="postgres")
     settings = "archive_mode=on 'archive_command=pgbackrest --stanza=main archive-push %p'"
-    node.type(f"pgbastion pgconfig set {settings} --override pgconfig.allowed")
+    node.type(f"pgbastion pgconfig set {settings} {parameters} --override pgconfig.allowed")
     wait("the setting is written", 60, lambda: node.sql("SELECT count(*) > 0 FROM pg_file_settings WHERE name = 'archive_mode'") == "t")
     node.run(f"pgbastion node restart {node.name} --yes && pgbastion wait primary")
 

@@ -1,5 +1,6 @@
 """What a machine with only PostgreSQL and pgBackRest gets from the repository. Nothing here asks pgbastion."""
 
+import json
 import os
 import re
 import shutil
@@ -7,9 +8,11 @@ from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
+import pytest
 from Lab import Failure, expect, wait
 from Lab.clients import superuser_session
 from Lab.commands import run
+from Lab.marks import needs, needs_postgres
 from Lab.replication import parse_lsn
 from Lab.wire import SQLError
 from offsite_cluster import PGBACKREST, base_backup, install
@@ -45,6 +48,11 @@ class Software:
 
     def configuration(self, repository: str = REPOSITORY) -> str:
         return PGBACKREST.replace("/15/", f"/{self.version}/").replace(REPOSITORY, repository) + "repo1-bundle=y\n"
+
+    def case(self, seed: int):
+        """The parameter of a seeded test that installs it."""
+        marks = [] if self.version == 15 else [needs(pgbackrest.download), *needs_postgres(self.version)]
+        return pytest.param(seed, id=f"{seed}-pg{self.version}", marks=marks)
 
     def install(self, machine) -> None:
         if self.version != 15:
@@ -146,7 +154,7 @@ class StockRestore:
         self._copy_repository(files)
         data, control = self.software.data, f"{self.software.programs}/pg_ctl --silent -D {self.software.data}"
         edit = f"sed -i '$d' {data}/postgresql.conf" if self.has_old_backup else ""
-        script = f"""set -e; rm -rf {data} {LOG}; pgbackrest --stanza=main restore; {edit}
+        script = f"""set -e; rm -rf {data} {LOG}; pgbackrest --stanza=main {self._earlier_backup(files)} restore; {edit}
             {control} -l {LOG} -o '-p 5434 -k /run/postgresql -c archive_mode=off' --timeout 170 start"""
         self.machine.run(script, user="postgres", log=False)
         signal, lock = self.machine.path(f"{data}/recovery.signal"), self.machine.path(f"{data}/postmaster.pid")
@@ -156,6 +164,13 @@ class StockRestore:
         rows = self.lab.rows(self.machine)
         self.machine.run(f"{control} --mode immediate stop", user="postgres", log=False)
         return rows
+
+    def _earlier_backup(self, files: list[Path]) -> str:
+        """The option that hides a backup which the repository cannot have had when its archive was `files`."""
+        backups = json.loads(self.machine.run("pgbackrest --stanza=main --output=json info", user="postgres", log=False))[0]["backup"]
+        names = {path.name.partition("-")[0] for path in files}
+        complete = [backup for backup in backups if backup["archive"]["stop"] in names]
+        return f"--set={complete[-1]['label']}" if complete and complete[-1] is not backups[-1] else ""
 
     def _copy_repository(self, files: list[Path]) -> None:
         source, copy = self.machine.path(REPOSITORY), self.machine.path(COPY)

@@ -10,8 +10,7 @@ import archive_steps
 from archive_sequences import Step, draw
 from archive_site import Site
 from Lab import Failure, expect
-from Lab.marks import needs, needs_postgres, numbers
-from Postgres import pgbackrest
+from Lab.marks import numbers
 from stock_restore import Software
 
 pytestmark = pytest.mark.recovery
@@ -66,13 +65,7 @@ def check_promotion(site: Site, step: Step, on_every_node: set[int]) -> None:
     check_end(site, "after the power cut and the recovery from it")
 
 
-def case(seed: int):
-    version = draw(seed).version
-    marks = [] if version == 15 else [needs(pgbackrest.download), *needs_postgres(version)]
-    return pytest.param(seed, id=f"{seed}-pg{version}", marks=marks)
-
-
-@pytest.mark.parametrize("seed", list(map(case, numbers("SEED", range(1, 101)))))
+@pytest.mark.parametrize("seed", [Software(draw(seed).version).case(seed) for seed in numbers("SEED", range(1, 101))])
 def test_archive_sequence(seed: int, lab) -> None:
     sequence = draw(seed)
     lab.log(str(sequence))

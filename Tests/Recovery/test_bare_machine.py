@@ -7,7 +7,6 @@ import time
 
 import pytest
 from Lab import expect, wait
-from Lab.marks import short
 from offsite_cluster import CONFIGURATION, DATA, PAGE, PGBACKREST, RESTORE, RUNBOOK, archive_wal, archiving_cluster, base_backup, destroy
 
 pytestmark = pytest.mark.recovery
@@ -26,7 +25,6 @@ def expect_failure(machine, command, text):
     return output
 
 
-@short
 def test_everything_is_lost(lab):
     runbook = archiving_cluster(lab, 3)[0].read(RUNBOOK)
     lab.write(100)

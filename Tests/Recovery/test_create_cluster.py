@@ -4,7 +4,6 @@ import json
 
 import pytest
 from Lab import expect, pages
-from Lab.marks import short
 from Lab.workstation import PACKAGE
 from runbook_runs import report, run_unattended
 
@@ -26,7 +25,6 @@ def identity(desk):
     return json.loads(desk.run("pgbastion status -o json", log=False))["cluster"]["id"]
 
 
-@short
 def test_readme(lab, desk):
     nodes = empty_machines(lab, 3)
     desk.run(f"cp {PACKAGE} pgbastion_$(dpkg-deb --field {PACKAGE} Version)_amd64.deb")
@@ -42,10 +40,15 @@ def test_readme(lab, desk):
     expect(desk.run(login.format("disable"), check=False).status != 0, "the application can log in without TLS")
     for node in nodes:
         node.run("systemctl is-active pgbastion-backup.timer pgbastion-data-backup.timer")
-    kept = desk.run("cat .config/pgbastion/clusters/main-*/pgbackrest.conf", log=False)
-    passphrase = kept.partition("repo1-cipher-pass=")[2].split()[0]
+    kept = desk.run("cat .config/pgbastion/clusters/main-*/recovery-kit.json", log=False)
+    kit = json.loads(kept)
+    passphrase = kit["pgbackrest_files"][0]["text"].partition("repo1-cipher-pass=")[2].split()[0]
     expect(passphrase in nodes[2].read("/etc/pgbackrest/pgbackrest.conf"), "the workstation has another passphrase")
-    for secret in (passphrase, nodes[0].read("/etc/pgbastion/api-token").strip()):
+    expect(kit["backup_key"] == nodes[2].read("/etc/pgbastion/backup.key").strip(), "the workstation has another backup key")
+    node_token = nodes[0].read("/etc/pgbastion/api-token").strip()
+    own_token = desk.run("cat .config/pgbastion/clusters/main-*/api-token", log=False).strip()
+    expect(own_token != node_token and "context-" in desk.run("pgbastion token list"), "the context has no token of its own")
+    for secret in (passphrase, kit["backup_key"], node_token, own_token):
         expect(secret not in output, "the run printed a secret")
         for machine in (desk, *nodes):
             found = machine.run(f"grep -rlsF {secret} /var/log {desk.runs}", user="root", check=False, log=False)

@@ -11,7 +11,7 @@ from test_offsite import AWS, data, download_minio, fails, s3_server
 
 pytestmark = pytest.mark.recovery
 FILE = "/etc/pgbackrest/pgbackrest.conf"
-SETUP = "pgbastion backup setup --yes"
+SETUP = "pgbastion backup setup --yes --copy-to /store/state --kit vault:main.kit"
 
 
 def backups(node):
@@ -47,7 +47,7 @@ def test_readme_from_three_machines_to_three_new_ones(lab):
     lab.write(10)
     for node in nodes:
         run_cron_line(node)
-    expect([backup["type"] for backup in backups(nodes[0])] == ["full", "diff"], "the cron line did not run exactly once")
+    expect([backup["type"] for backup in backups(nodes[0])] == ["full"], "the cron line took a data backup that was not due")
     expect_hidden(nodes, passphrase(nodes[0]), output)
 
     lab.write(10)
@@ -62,11 +62,16 @@ def test_readme_from_three_machines_to_three_new_ones(lab):
     for node in nodes:
         expect(lab.rows(node) == lab.ledger.acknowledged, f"{node.name} lacks archived rows")
         run_cron_line(node)
-    expect(len(backups(nodes[0])) == 3, "the new cluster is not backed up")
+        expect(data(node, "pgbastion backup")["encrypted"], f"{node.name} lacks the backup key")
+    before = len(backups(nodes[0]))
+    nodes[0].run("pgbastion backup --data")
+    expect(len(backups(nodes[0])) == before + 1, "the new cluster is not backed up")
+    nodes[0].run("pgbastion backup setup --yes --ssh --no-drill")
 
 
 def test_refusals_retry_and_a_new_node(lab):
     node1, node2 = lab.cluster(2)
+    lab.machine("vault")
     setup = f"{SETUP} --ssh --repo /store/data"
     fails(node1, "pgbastion backup --data", 3, "backup setup")
     fails(node1, f"{SETUP} --repo /store/data", 64, "--ssh")
@@ -85,7 +90,7 @@ def test_refusals_retry_and_a_new_node(lab):
     lab.wait_healthy([node1, node2])
     state = "SELECT pg_postmaster_start_time()"
     before = [(node.sql(state), node.read(FILE)) for node in (node1, node2)]
-    node1.run(f"{setup} --no-drill")
+    node1.run("pgbastion backup setup --yes --ssh --repo /store/data --no-drill")
     expect([(node.sql(state), node.read(FILE)) for node in (node1, node2)] == before, "a second setup restarted or rewrote")
     expect(len(backups(node1)) == 1, "a second setup took a backup")
     fails(node1, f"{SETUP} --ssh --repo /store/other", 3, "--replace")
@@ -128,6 +133,7 @@ def test_repository_host(lab):
 def test_s3(lab):
     (node,) = lab.cluster(1)
     vault = s3_server(lab, tls=True)
+    lab.enable_ssh()
     node.write("/etc/ssl/vault.crt", vault.read("/root/.minio/certs/public.crt"))
     setup = f"{SETUP} --repo 's3://backups/pg?endpoint=https://vault:9000' --option repo1-storage-ca-file=/etc/ssl/vault.crt"
     output = fails(node, f"{AWS} AWS_SECRET_ACCESS_KEY=HUSH-wrong {setup}", 1, "403")

@@ -129,6 +129,12 @@ def routes_to(primary, other, disturbance, has_virtual_ip):
     return {"on the local socket": partial(superuser_session, primary)} | {name: partial(connect, to) for name, to in addresses.items()}
 
 
+def wait_for_new_stream(primary, seconds):
+    """A sender that is older than `seconds` has lost its replica."""
+    question = f"SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND backend_start > now() - interval '{seconds} s'"
+    wait("a replica streams again", 30, lambda: primary.sql(question) != "0", interval=0.02)
+
+
 def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False):
     disturbance, primary, delays = DISTURBANCES[name], nodes[0], []
     local_delays = []
@@ -140,6 +146,10 @@ def ride_out(lab, nodes, name, rounds, limit=RESUME_LIMIT, has_virtual_ip=False)
             ended = time.monotonic()
             primary.sql("SET synchronous_commit = local; SELECT txid_current()")
             local_delays.append(time.monotonic() - ended)
+            if disturbance.reboots_replicas:
+                # With three data nodes, commits block until a replica's server has started and streams.
+                wait_for_new_stream(primary, disturbance.seconds)
+                ended = time.monotonic()
             wait(f"{name}, round {number}: a commit on {primary.name}", 30, lambda: lab.ledger.write(primary, 1), interval=0.02)
             delays.append(time.monotonic() - ended)
             lab.log(f"round {number}: writes resumed after {delays[-1]:.2f} s")

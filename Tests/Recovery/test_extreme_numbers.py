@@ -21,6 +21,7 @@ def http_status(node, path, body=None):
 @short
 def test_extreme_numbers(lab):
     nodes = node1, *_ = lab.cluster(3)
+    node1.run("pgbastion pgconfig set cluster.data_backups=external --yes")
     show_daemon = "systemctl show --property=MainPID pgbastion"
     daemons = [node.run(show_daemon) for node in nodes]
     statuses = [http_status(node1, f"/v1/backup/archive?created_at={time}") for time in (-1, 0, LATEST_TIME_OF_TAR, LATEST_TIME_OF_TAR + 1)]

@@ -118,6 +118,7 @@ def test_offline_commands_recognise_members_by_the_token_file(lab):
     expect(refusal.status != 0 and "cluster_alive" in refusal and "secrets differ" not in refusal, refusal)
     node1.type("pgbastion peer remove node3")
     node3.type("pgbastion node reset && systemctl start pgbastion")
+    node1.run("pgbastion peer add node3 10.0.1.3")
     follow_hints(lab, nodes)
 
 

@@ -82,6 +82,7 @@ def test_sftp_copies_are_retained_and_readable_without_configuration(lab):
 
 def test_sftp_failures_are_reported_and_delete_nothing(lab):
     (node,) = lab.cluster(1, settings=KEEP_TWO)
+    node.run("pgbastion pgconfig set cluster.data_backups=external --yes")
     vault = sftp_server(lab, node)
     remote = "--dir root@vault:pg"
     made = [data(node, f"pgbastion backup {remote} --no-prune")["id"] for _ in range(3)]
@@ -130,6 +131,7 @@ def test_encrypted_s3_backups_need_the_private_key_only_to_be_opened(lab):
 
 def test_scheduled_backups_survive_an_election_and_fail_without_quorum(lab):
     nodes = lab.cluster(3)
+    nodes[0].run("pgbastion pgconfig set cluster.data_backups=external --yes")
     rows = data(nodes[1], "pgbastion backup --all-nodes --label reason=test --retention 7d")["nodes"]
     for node, row in zip(nodes, rows, strict=True):
         shown = data(node, "pgbastion backup show latest")
@@ -154,6 +156,7 @@ def test_scheduled_backups_survive_an_election_and_fail_without_quorum(lab):
 
 def test_no_secret_leaves_a_node(lab):
     (node,) = lab.cluster(1)
+    node.run("pgbastion pgconfig set cluster.data_backups=external --yes")
     node.run(f"echo 'hooks: {{on_reload: [/bin/true, --password, HUSH1]}} # token: HUSH2' >>{CONFIGURATION}; pgbastion config reload --yes")
     node.write("/etc/pgbastion/runbooks.d/site.yaml", "steps:\n  - exec: [curl, -u, 'me:HUSH3']\n")
     change = "pgbastion pgconfig set --override pgconfig.allowed --confirm main"
@@ -165,7 +168,8 @@ def test_no_secret_leaves_a_node(lab):
     expect("HUSH" not in output, f"a secret is in: {[part[-80:] for part in output.split('HUSH')[:-1]]}")
     expect(node.sql("SHOW app.jwt_secret").strip() == "HUSH4", "writing back a redacted value changed the secret")
     fails(node, f"{change} 'archive_command=PGPASSWORD=!redacted true'", 65)
-    redacted = {row["path"] for row in data(node, "pgbastion backup -q; pgbastion backup show latest")["secrets"]["redacted"]}
+    expect("hooks.on_reload" in node.run("pgbastion backup -q"), "-q hides what the backup lacks")
+    redacted = {row["path"] for row in data(node, "pgbastion backup show latest")["secrets"]["redacted"]}
     expect(redacted == {"hooks.on_reload", "runbooks.site", "pgconfig.app.jwt_secret", "pgconfig.archive_command"}, f"listed: {redacted}")
 
 

@@ -10,8 +10,9 @@ PAGE = "docs/operations-guide.md"
 
 @short
 def test_every_block_works(lab):
-    node1, node2, node3 = nodes = lab.cluster(3)
+    node1, node2, node3 = nodes = lab.cluster(3, settings={"api.bind_address": "0.0.0.0"})
     lab.write(10)
+    node1.run("pgbastion pgconfig set cluster.data_backups=external --yes")
     followed = []
 
     def follow(heading, *expected, may_fail="^$"):
@@ -20,6 +21,7 @@ def test_every_block_works(lab):
         for text in expected:
             expect(text in output, f"{heading}: the output lacks {text!r}:\n{output}")
 
+    follow("Calling the API from scripts", "split_brain", "replication_slots")
     follow("Adding a node", "node3")
     follow("Raft state backup and restore")
     # On a busy machine, `doctor` may warn about latency.

@@ -1,11 +1,13 @@
 """Every shipped runbook from the operator's workstation, with its effect checked from outside. test_upgrades.py has those for upgrades."""
 
 import functools
+import re
+import shlex
 import signal
 import time
 
 import pytest
-from Lab import expect, wait
+from Lab import commands, expect, wait
 from Lab.machine import Machine, send
 from Lab.marks import short
 from offsite_cluster import CONFIGURATION, PGBACKREST, archive_wal, archiving_cluster, destroy
@@ -152,6 +154,51 @@ def test_patch_and_reboot(lab, desk, run):
         expect(node.run("cat /proc/sys/kernel/random/boot_id") != boot, f"{node.name} was not rebooted")
     kinds = desk.run("pgbastion history -o json | jq -r '.data.changes[].kind'").split()
     expect([kind for kind in kinds if kind != "bootstrap"] == ["switchover"], f"the primary has changed by {kinds}")
+
+
+def build_other_icu(node):
+    """/store/icu.so: a process that preloads it has Swedish rules, and their version, for every locale."""
+    name = re.search(rb"ucol_open_\d+", node.path("/usr/lib/postgresql/15/bin/postgres").read_bytes())[0].decode()
+    source = f"""#include <dlfcn.h>
+        void *{name}(const char *locale, int *status) {{
+            return ((void *(*)(const char *, int *))dlsym(RTLD_NEXT, "{name}"))("sv", status);
+        }}"""
+    commands.run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", node.path("/store/icu.so"), "-x", "c", "-", stdin=source)
+
+
+def test_change_collation(lab, desk, run):
+    """One index has a named collation, the other its database's."""
+    nodes = node1, node2, _ = lab.cluster(3)
+    lab.write(10)
+    build_other_icu(node1)
+    node1.sql("""CREATE DATABASE "Åsa's shop" LOCALE_PROVIDER icu ICU_LOCALE 'en' TEMPLATE template0""")
+    collations = {"postgres": "en-x-icu", shlex.quote("Åsa's shop"): "default"}
+    for database, collation in collations.items():
+        table = f"""CREATE EXTENSION amcheck; CREATE TABLE people (name text COLLATE "{collation}" PRIMARY KEY);
+            INSERT INTO people SELECT initial || n FROM unnest('{{a,ä,b,ö,z}}'::text[]) initial, generate_series(1, 200) n"""
+        node1.sql(table, database=database)
+
+    def soundness(node):
+        check = """psql -X -p 5434 -c "SELECT bt_index_check('people_pkey', true)" """
+        return {node.run(check + database, user="postgres", check=False).status == 0 for database in collations}
+
+    def switch_over():
+        expect(soundness(node1) == {True} and soundness(node2) == {False}, "the update has not changed the order of both indexes")
+        desk.run("pgbastion switchover node2 --override replica.can_take_over --confirm main")
+
+    def start_applications():
+        expect(soundness(node2) == {True}, "the applications would use an unsound index")
+
+    update = "-p 'command=echo /store/icu.so >/etc/ld.so.preload'"
+    stopped = desk.run(f"pgbastion runbook run patch-and-reboot {update} --ssh --yes", check=False, timeout=600)
+    expect(stopped.status == 1 and "now differs" in stopped, "patch-and-reboot went on")
+    run(f"change-collation {update} -p target=node2", holds={"leave": switch_over, "start-applications": start_applications})
+    lab.wait_healthy(nodes)
+    for node in nodes:
+        expect(node.sql("""SELECT 'ä' > 'z' COLLATE "en-x-icu" """) == "t", f"{node.name} was not updated")
+        expect(soundness(node) == {True}, f"{node.name} has an unsound index")
+        if node is not node2:
+            desk.run(f"pgbastion switchover {node.name} --dry-run")
 
 
 def test_second_primary_is_stopped_by_its_guard(lab, desk):

@@ -373,7 +373,8 @@ def test_metrics_and_probes(lab, sites):
     expect(by_site("node_site") == {"west": 1}, f"pgbastion_node_site is {by_site('node_site')}")
     for name, expected in (("quorum", all_kept), ("commits", all_kept), ("writes", all_kept | {"east": 0})):
         wait(f"keeps_{name} is {expected}", 30, lambda name=name, expected=expected: by_site(f"site_loss_keeps_{name}") == expected)
-    expect(json.loads(node3.run("curl -s http://127.0.0.1:8080/patroni"))["site"] == "west", "/patroni lacks the site")
+    patroni = json.loads(node3.run("curl -s --unix-socket /run/pgbastion/api.sock http://localhost/patroni"))
+    expect(patroni["site"] == "west", "/patroni lacks the site")
     members = json.loads(node1.run("curl -s http://127.0.0.1:8080/cluster"))["members"]
     expect(len(members) >= 4 and all(member["site"] == lab[member["name"]].site for member in members), "/cluster has other sites")
     expect((probe("/replica?site=west"), probe("/replica?site=east")) == ("200", "503"), "/replica does not select by site")
@@ -414,9 +415,10 @@ def test_evacuate_and_return(lab, desk, sites, run):
 
 
 @pytest.mark.runbooks
-def test_recover_lost_site(lab, desk, sites, run):
+@pytest.mark.parametrize("policy", [{}, REMOTE], ids=["default", "remote"])
+def test_recover_lost_site(lab, desk, sites, run, policy):
     """A main site with the witness, and a site for disaster recovery. By default, commits wait for another site while there is one."""
-    cluster = sites({"sites.manual": "[west]"}, witness_site="east")
+    cluster = sites(policy | {"sites.manual": "[west]"}, witness_site="east")
     _, _, node3, node4, _ = cluster.nodes
     cluster.start_writes()
     cluster.wait_until_awaited(node3, node4)
@@ -433,6 +435,11 @@ def test_recover_lost_site(lab, desk, sites, run):
     expect_acknowledged_rows(lab)
     for name in ("node1", "node2", "node5"):
         node3.type(f"pgbastion peer remove {name}")
+    if policy:
+        # One site cannot give what the files ask for: commits wait for the local replica, and the cluster says so.
+        cluster.wait_until_awaited(node4 if lab.primary() is node3 else node3)
+        expect(cluster.status()["synchronous"]["degraded"], "commits stay in one site, which is not reported")
+        lab.is_synchronous = False
     lab.wait_healthy([node3, node4])
     cluster.wait_for_writes([node3, node4])
 

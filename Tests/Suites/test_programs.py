@@ -8,13 +8,16 @@ import pytest
 from check import ADAPTERS
 from Lab import SOURCE, expect
 from Lab.marks import short
+from Lab.namespaces import make_mounts_private, make_reachable
 
 BUILD = SOURCE / ".build/install"
 SWIFT_TESTS = [BUILD / "release/pgbastionPackageTests.xctest", "--testing-library", "swift-testing"]
 # Network interfaces and namespaces are made by root only.
-ROOT_TESTS = r"^(VirtualIP|Guide)Tests\."
-SCENARIOS = r"^ScenarioTests\."
-FIRST_SCENARIOS, SECOND_SCENARIOS = (rf"{SCENARIOS}ScenarioTests/{suites}" for suites in ("[A-I]", "([M-Q]|Re)"))
+VIRTUAL_IP, GUIDE = r"^VirtualIPTests\.", r"^GuideTests\."
+SCENARIOS, SIMULATIONS = r"^ScenarioTests\.", r"^SimulationTests\."
+# These mostly wait for servers, so they run in two halves.
+POSTGRES, FIRST_POSTGRES = r"^PostgresControlTests\.", r"^PostgresControlTests\.[A-M]"
+THREE_NODES, BACKUPS, MONITORING = (rf"{SCENARIOS}ScenarioTests/{suite}/" for suite in ("ThreeNodes", "Backups", "Monitoring"))
 OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 # The targets that SimulationKit depends on; test_inputs.py compares them with the imports.
 SIMULATED = ["ClusterModel", "RaftCore", "FailoverCore", "NodeCore", "DataCore", "Digests", "COpenSSL"]
@@ -40,27 +43,40 @@ def test_source(command):
     execute(*f"Tests/{command}".split())
 
 
-@short
+def group(name, mark, prefix, only=None, without=()):
+    """What runs with `nice` is computation, which may use all processors. The tests of the other groups run one at a time."""
+    selection = [*(["--filter", only] if only else []), *(word for pattern in without for word in ("--skip", pattern))]
+    return pytest.param(prefix, selection if "nice" in prefix else ["--no-parallel", *selection], id=name, marks=mark)
+
+
 @pytest.mark.swift
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize(
     "prefix, selection",
     [
-        pytest.param(OWN_NETWORK, ["--no-parallel", "--filter", FIRST_SCENARIOS], id="scenarios-1"),
-        pytest.param(OWN_NETWORK, ["--no-parallel", "--filter", SECOND_SCENARIOS], id="scenarios-2"),
-        pytest.param(
-            OWN_NETWORK, ["--no-parallel", "--filter", SCENARIOS, "--skip", FIRST_SCENARIOS, "--skip", SECOND_SCENARIOS], id="scenarios-3"
-        ),
-        pytest.param(OWN_NETWORK, ["--no-parallel", "--filter", ADAPTERS], id="adapters"),
-        pytest.param(["nice"], ["--skip", SCENARIOS, "--skip", ADAPTERS, "--skip", ROOT_TESTS], id="pure"),
-        pytest.param([], ["--no-parallel", "--filter", ROOT_TESTS], id="virtual-ip-and-guide", marks=pytest.mark.guide),
+        group("three-nodes", short, OWN_NETWORK, THREE_NODES),
+        group("postgres-1", short, OWN_NETWORK, FIRST_POSTGRES),
+        group("postgres-2", short, OWN_NETWORK, POSTGRES, without=[FIRST_POSTGRES]),
+        group("pure", short, ["nice"], without=[SCENARIOS, SIMULATIONS, ADAPTERS, VIRTUAL_IP, GUIDE]),
+        group("adapters", short, OWN_NETWORK, ADAPTERS, without=[POSTGRES]),
+        group("backups", short, OWN_NETWORK, BACKUPS),
+        group("simulations", short, ["nice"], SIMULATIONS),
+        group("virtual-ip", short, [], VIRTUAL_IP),
+        group("monitoring", pytest.mark.scenarios, OWN_NETWORK, MONITORING),
+        group("other-scenarios", pytest.mark.scenarios, OWN_NETWORK, SCENARIOS, without=[THREE_NODES, BACKUPS, MONITORING]),
+        group("guide", pytest.mark.guide, [], GUIDE),
+        group("all-seeds", pytest.mark.simulation, ["nice", "env", "PGBASTION_ALL_SEEDS=1"], SIMULATIONS),
     ],
 )
 def test_swift(program, prefix, selection):
+    # An exit test starts the test program again, as user postgres.
+    make_mounts_private()
+    make_reachable(BUILD)
     execute("Tests/run.sh", *prefix, *SWIFT_TESTS, *selection, PGBASTION_BINARY=program, SWIFT_BACKTRACE="enable=no")
 
 
-@short
+@pytest.mark.simulation
+@pytest.mark.inputs("Tests/Model")
 def test_model_of_the_protocol():
     execute("nice", "Tests/Model/check.sh")
 
@@ -73,9 +89,8 @@ def test_contents_of_the_package():
 @pytest.mark.conformance
 @pytest.mark.inputs("Tests/Conformance", "Sources")
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("examples", [pytest.param(1, marks=short), 20])
-def test_conformance_of_the_api(program, examples):
-    execute("bash", "Tests/Conformance/run.sh", program, str(examples))
+def test_conformance_of_the_api(program):
+    execute("bash", "Tests/Conformance/run.sh", program, "20")
 
 
 @pytest.mark.deb

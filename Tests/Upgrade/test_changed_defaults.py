@@ -18,3 +18,15 @@ def test_new_program_names_the_changed_defaults(lab):
     print(said.stdout, said.stderr)
     expect("commits will wait for a replica" in said.stdout and "cloned beside its data" in said.stdout, "a change is not named")
     expect("commits will block" not in said.stdout, "two data nodes are told of a change for three")
+
+
+def test_members_without_a_common_secret_are_refused(lab):
+    cluster = lab.cluster(2, extra=LONG_LEASE)
+    cluster.program = released.install(lab)
+    first, second = cluster.nodes
+    second.configuration.write_text(second.configuration.read_text().replace("auth_token: versions", "auth_token: another"))
+    cluster.start(expects_tls=False)
+    for program in (lab.program, cluster.program):
+        cluster.program = program
+        said = first.pgbastion("upgrade-check", "--binary", str(lab.program), "-o", "json", check=False)
+        expect(said.returncode == 2 and "share no cluster secret" in said.stdout and "same API token" in said.stdout, said.stdout)

@@ -80,6 +80,9 @@ def test_rolling_upgrade(lab):
     has_same_level = feature_level(old) == feature_level(new)
     wait("upgrade-check knows whether the level rose", 30, lambda: allows_rollback(first, old) == has_same_level)
 
+    files = [node.state / "member-secrets.json" for node in cluster.nodes]
+    wait("the API token is no cluster secret any more", 60, lambda: not any(json.loads(file.read_text())["tokens"] for file in files))
+
     expect([node.postmaster() for node in cluster.nodes] == postmasters, "PostgreSQL was restarted")
     expect(cluster.primary() is first, "node1 is not the primary any more")
     for writer in writers:

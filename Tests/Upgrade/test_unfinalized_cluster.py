@@ -57,7 +57,7 @@ def test_level_rises_without_an_operator(lab, cluster):
         node.start()
     wait_for_level(cluster.nodes, FLOOR)
     expect(data(first, "pgconfig", "get")["parameters"] == settings["parameters"], "the settings have changed")
-    expect(data(first, "hba", "show")["enforced"] is False, "the access rules are now enforced")
+    expect(data(first, "hba", "show")["enforced"] is True, "the access rules are not enforced")
 
     # A member that goes back to 1.2.0 replays what the new leader has committed.
     first.stop_daemon()
