@@ -130,19 +130,20 @@ class Outage:
     def __init__(self, subject, patience, prepare=None):
         self.subject, self.patience, self.prepare = subject, patience, prepare
         # By the way in.
-        self.gaps, self.failed, self.lost = {}, {}, {}
+        self.gaps, self.failed, self.lost, self.writers = {}, {}, {}, {}
+        self.began = 0.0
 
     def happen(self, event):
         subject = self.subject
         subject.wait_whole()
         primary = subject.primary()
-        writers = {way: Writer(next(numbers), addresses) for way, addresses in subject.entrances(primary).items()}
+        self.writers = writers = {way: Writer(next(numbers), addresses) for way, addresses in subject.entrances(primary).items()}
         crowd = MovingSessions([subject.proxy(number) for number in subject.numbers]) if event == "move" else None
         try:
             self._await(writers, time.monotonic(), 20)
             if self.prepare:
                 self.prepare()
-            began = time.monotonic()
+            self.began = began = time.monotonic()
             getattr(self, event)(primary)
             is_over = self._await(writers, time.monotonic(), self.patience)
             if event == "freeze":

@@ -4,14 +4,14 @@ import time
 
 from autofailover import AutoFailover
 from figures import row
-from patroni import Patroni
+from patroni import Patroni, control, version
 from pgbastion import Pgbastion
 from processes import processor_seconds, proportional_memory, run, together
 
 TITLE = "Footprint"
 SECONDS = 1200
 METHOD = """Three nodes of each product, idle during the same {seconds} s of each round: pgbastion's daemons, guards and proxies;
-Patroni, etcd and HAProxy; pg_auto_failover with its monitor. CPU time includes PostgreSQL, where the health checks run. Memory is the
+Patroni {patroni}, etcd and HAProxy; pg_auto_failover with its monitor. CPU time includes PostgreSQL, where the health checks run. Memory is the
 proportional set size (PSS) of a node without its server. Commands are timed as whole processes, in turn. `status` stands for
 `patronictl list` and `pg_autoctl show state` too."""
 
@@ -49,7 +49,7 @@ def measure(context):
         row("`status`, ms", "", status_times["pgbastion"], beside(status_times), 40, 15),
         row("size of the program, MB", "", size, None, 35, 20),
     ]
-    return {"rows": rows, "method": METHOD.format(seconds=seconds)}
+    return {"rows": rows, "method": METHOD.format(seconds=seconds, patroni=version())}
 
 
 def own_processes(product):
@@ -68,7 +68,7 @@ def client(products, context, rounds):
     ours, patroni, autofailover = products
     commands = {
         "pgbastion": ([context.program, "--help"], [context.program, "status", "-c", ours.configuration(1)]),
-        "Patroni": (["/usr/bin/patronictl", "--help"], ["/usr/bin/patronictl", "-c", patroni.folder / "patroni1.yml", "list"]),
+        "Patroni": (control("--help"), control("-c", patroni.folder / "patroni1.yml", "list")),
         "pg_auto_failover": (["pg_autoctl", "--help"], ["pg_autoctl", "show", "state", "--pgdata", autofailover.monitor])}
     took = [{name: [] for name in commands} for _ in range(2)]
     # The first one of each finds nothing in memory, and does not count.

@@ -2,9 +2,19 @@
 # Installs the programs that the report measures beside pgbastion, where they are missing. None of their services is started, or left
 # enabled: the report runs them itself.
 set -eu
+# Patroni comes from PyPI, because Debian's is years old. Debian's Python is the one that user postgres can read.
+here=$(dirname "$0")
+environment=$here/../../.build/bench-patroni
+if ! cmp -s "$here/requirements.txt" "$environment/requirements.txt"; then
+    echo "bench-report: installing $(grep '^patroni==' "$here/requirements.txt")"
+    (umask 022 && /usr/bin/python3 -m venv --clear "$environment" &&
+        "$environment/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt")
+    cp "$here/requirements.txt" "$environment"
+fi
+
 major=$(ls /usr/lib/postgresql | sort -n | tail -1)
 missing=
-for package in patroni etcd-server haproxy pgbouncer pg-auto-failover-cli "postgresql-$major-auto-failover"; do
+for package in etcd-server haproxy pgbouncer pg-auto-failover-cli "postgresql-$major-auto-failover"; do
     dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing="$missing $package"
 done
 [ -n "$missing" ] || exit 0

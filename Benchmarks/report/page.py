@@ -1,7 +1,8 @@
-"""docs/performance.md, written from the figures of one run."""
+"""docs/performance.md, written section by section."""
 
 import math
 import pathlib
+import re
 
 from figures import is_kept, ratio
 from svg import bars, number, plain
@@ -10,17 +11,17 @@ TEMPLATE = pathlib.Path(__file__).with_name("performance.template")
 
 
 def write_page(found, page):
-    """found: the figures of each section, by its name"""
-    first = next(iter(found.values()))
-    parts = {name: section(figures, page.parent / "images") for name, figures in found.items()}
-    text = TEMPLATE.read_text()
-    for name, part in {**parts, "machine": first["machine"], "when": first["when"]}.items():
-        text = text.replace("{{" + name + "}}", part)
-    page.write_text(text)
+    """found: the figures of some sections, by name. The others stay as they are on the page, with their own date and program."""
+    parts = dict(re.findall(r"(?ms)^<!-- section (\w+) -->\n\n(.*?)\n\n<!-- end -->$", page.read_text()))
+    parts |= {name: section(figures, page.parent / "images") for name, figures in found.items()}
+
+    def marked(place):
+        return f"<!-- section {place[1]} -->\n\n{parts.get(place[1], 'Not measured.')}\n\n<!-- end -->"
+    page.write_text(re.sub(r"\{\{(\w+)}}", marked, TEMPLATE.read_text()))
 
 
 def section(found, images):
-    parts = [found["method"].replace("\n", " ").strip() + " " + source(found), *tables(found, has_limits=False)]
+    parts = [found["method"].replace("\n", " ").strip(), source(found), *tables(found, has_limits=found.get("shows_limits", False))]
     for plot in found.get("plots") or []:
         images.mkdir(exist_ok=True)
         path = images / f"performance-{plot['name']}.svg"
@@ -48,9 +49,10 @@ def points(plot):
 
 
 def source(found):
-    """How often it was measured, and on how busy a machine."""
+    """When, what and how often it was measured, and on how busy a machine."""
     rounds = f"{found['rounds']} round{'s' if found['rounds'] != 1 else ''}"
-    text = f"{rounds}; other programs took {found['others'] * 100:.0f} % of the CPU time."
+    text = f"Measured on {found['when']} with {found['program']}, on {found['machine']}. "
+    text += f"{rounds}; other programs took {found['others'] * 100:.0f} % of the CPU time."
     if found.get("problems"):
         text += f" **Not everything could be measured:** {'; '.join(found['problems'])}."
     return text
@@ -85,11 +87,11 @@ def rival(one, name):
     if name not in one["rivals"]:
         return ""
     factor = ratio(one, name)
-    return value(one["rivals"][name]) + (f", **{number(factor)} x**" if factor else "")
+    return value(one["rivals"][name]) + (f", **{number(factor)} x**" if factor and math.isfinite(factor) else "")
 
 
 def limit(one, kind):
     if one[kind] is None:
         return ""
     text = f"{'≥' if one['higher'] else '≤'} {plain(one[kind])}{' x' if one['limits'] == 'ratio' else ''}"
-    return {True: text, False: f"{text} **missed**", None: f"{text} (not measured)"}[is_kept(one, one[kind])]
+    return {True: f"{text} met", False: f"{text} **missed**", None: f"{text} (not measured)"}[is_kept(one, one[kind])]

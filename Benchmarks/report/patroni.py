@@ -2,7 +2,8 @@
 
 import base64
 import json
-import os
+import pathlib
+import shutil
 import urllib.error
 import urllib.request
 
@@ -10,9 +11,9 @@ from etcd import Etcd
 from processes import Failure, below, free_ports, postgres_programs, run, start, wait
 from product import Product
 
-# A directory into which pip has installed another version than Debian's.
-OTHER = os.environ.get("LAB_PATRONI")
-COMMAND = ["/usr/bin/env", f"PYTHONPATH={OTHER}", "/usr/bin/python3", "-B", "-m", "patroni"] if OTHER else ["/usr/bin/patroni"]
+# The virtual environment that install.sh makes, and the Python of the copy that `install` makes of it.
+ENVIRONMENT = pathlib.Path(__file__).resolve().parents[2] / ".build/bench-patroni"
+python = ENVIRONMENT / "bin/python"
 CONFIGURATION = """
 scope: bench
 name: node{number}
@@ -25,7 +26,7 @@ bootstrap:
     retry_timeout: 10
     maximum_lag_on_failover: 1048576
     synchronous_mode: {synchronous}
-    postgresql: {{use_pg_rewind: true}}
+    postgresql: {{use_pg_rewind: true, parameters: {parameters}}}
   initdb: [{{encoding: UTF8}}, data-checksums]
   pg_hba: [local all all trust, host all all 127.0.0.1/32 trust, host replication all 127.0.0.1/32 trust]
 postgresql:
@@ -43,7 +44,7 @@ postgresql:
 # The file that Patroni's documentation gives.
 PROXY = """
 global
-    maxconn 100
+    maxconn {connections}
 defaults
     mode tcp
     retries 2
@@ -65,6 +66,8 @@ STANDBY_ROLES = ("replica", "sync_standby")
 class Patroni(Product):
     name = "Patroni"
     is_synchronous = False
+    # Settings of PostgreSQL, and the limit of HAProxy.
+    parameters, connections = {}, 100
 
     def __init__(self, folder):
         folder.mkdir()
@@ -73,12 +76,13 @@ class Patroni(Product):
         ports = free_ports(9)
         self.rest, self.ports, self.proxies = ports[:3], ports[3:6], ports[6:]
         hosts = ",".join(f"127.0.0.1:{port}" for port in self.etcd.clients)
-        servers = [f"    server node{at + 1} 127.0.0.1:{self.ports[at]} maxconn 100 check port {self.rest[at]}\n" for at in range(3)]
+        servers = "".join(
+            f"    server node{at + 1} 127.0.0.1:{self.ports[at]} maxconn {self.connections} check port {self.rest[at]}\n" for at in range(3))
         for number in self.numbers:
             (folder / f"patroni{number}.yml").write_text(CONFIGURATION.format(
                 number=number, rest=self.rest[number - 1], server=self.ports[number - 1], etcd=hosts, folder=folder, programs=postgres_programs(),
-                synchronous=self.is_synchronous))
-            (folder / f"haproxy{number}.cfg").write_text(PROXY.format(port=self.proxies[number - 1]) + "".join(servers))
+                synchronous=self.is_synchronous, parameters=json.dumps(self.parameters)))
+            (folder / f"haproxy{number}.cfg").write_text(PROXY.format(port=self.proxies[number - 1], connections=self.connections) + servers)
         self._start_agents(1)
         wait("Patroni's first primary", 60, self.primary)
         for number in (2, 3):
@@ -86,7 +90,7 @@ class Patroni(Product):
         self.wait_whole()
 
     def _start_agents(self, number):
-        agent = start([*COMMAND, self.folder / f"patroni{number}.yml"], self.folder / f"patroni{number}.log")
+        agent = start([python, "-m", "patroni", self.folder / f"patroni{number}.yml"], self.folder / f"patroni{number}.log")
         proxy = start(["/usr/sbin/haproxy", "-db", "-f", self.folder / f"haproxy{number}.cfg"], self.folder / f"haproxy{number}.log")
         self.running[number] = [agent.pid, proxy.pid]
 
@@ -134,7 +138,7 @@ class Patroni(Product):
             session = self.session(self.primary())
         except (OSError, TypeError):
             return 0
-        rows, _ = session.query("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")
+        rows, _ = session.query("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND application_name LIKE 'node%'")
         session.close()
         return int(rows[0][0])
 
@@ -179,5 +183,16 @@ class SynchronousPatroni(Patroni):
         return {self.name: super().entrances(away)["Patroni, HAProxy"]}
 
 
+def install(folder):
+    """Copies the virtual environment into `folder`: user postgres may be unable to read the source tree."""
+    global python
+    python = shutil.copytree(ENVIRONMENT, folder / "environment", symlinks=True) / "bin/python"
+
+
+def control(*words):
+    """The command line of `patronictl`, whose script names the original environment's Python."""
+    return [python, python.with_name("patronictl"), *words]
+
+
 def version():
-    return run(*COMMAND, "--version").split()[1]
+    return run(python, "-m", "patroni", "--version").split()[1]

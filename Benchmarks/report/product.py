@@ -5,9 +5,10 @@ import signal
 import time
 
 from processes import Failure, below, is_server, kill, send, wait
+from Lab.loads import LEDGER, LEDGER_COLUMNS
 from Lab.wire import Session, SQLError
 
-TABLE = "ledger"
+TABLE = LEDGER
 TRUST = "host all all 127.0.0.1/32 trust"
 
 
@@ -42,12 +43,12 @@ class Product:
             rules.write_text("\n".join([*first_rules, TRUST, rules.read_text()]))
             send(self.postmaster(number), signal.SIGHUP)
 
-    def prepare(self):
+    def prepare(self, first_rules=()):
         """A role, and a table for the rows of the clients."""
-        self.admit()
+        self.admit(first_rules)
         session = wait("a session with the primary", 10, lambda: self._writable(self.primary()))
         session.query("CREATE ROLE bench LOGIN")
-        session.query(f"CREATE TABLE {TABLE} (writer int, number int, PRIMARY KEY (writer, number))")
+        session.query(f"CREATE TABLE {TABLE} {LEDGER_COLUMNS}")
         session.query(f"GRANT ALL ON {TABLE} TO bench")
         session.close()
 

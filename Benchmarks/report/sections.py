@@ -26,6 +26,8 @@ class Context:
         self.has_rivals = not options.alone
         self.program, self.step = folder / "pgbastion", folder / "pgbastion-raftstep"
         self.tests = tests
+        # What the section `busy` is limited to, and where logs are kept; None when not given.
+        self.scenarios, self.events, self.logs = (getattr(options, name, None) for name in ("scenarios", "events", "logs"))
         # Its own, and gone when it ends.
         self.folder = folder / name
         self.began = time.monotonic()
@@ -56,15 +58,27 @@ def run(module, context, run_id, results):
         status = _wait_for(child, module.SECONDS + 30)
     finally:
         end_all()
+        if context.logs:
+            keep_logs(context)
         shutil.rmtree(context.folder, ignore_errors=True)
     if status == 0:
         about = {"run": run_id, "when": time.strftime("%Y-%m-%d"), "machine": describe(), "rounds": context.rounds, **load.end()}
+        about["program"] = subprocess.run([context.program, "--version"], capture_output=True, text=True, check=True).stdout.strip()
         text = json.dumps({"title": module.TITLE, **about, **json.loads(found.read_text())}, indent=1)
         unfinished = results / f"{context.name}.json.new"
         unfinished.write_text(text)
         unfinished.replace(results / f"{context.name}.json")
         context.say("done")
     return status
+
+
+def keep_logs(context):
+    """Those of daemons, servers and loads, under their paths in the section's folder."""
+    for log in context.folder.rglob("*.log"):
+        copy = context.logs / context.name / log.relative_to(context.folder)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(log, copy)
+    context.say(f"logs: {context.logs / context.name}")
 
 
 def work_folder():

@@ -81,9 +81,14 @@ class Writer(threading.Thread):
 
     def longest_gap(self, since):
         """Seconds between two acknowledgements, from the last one before `since` on."""
+        start, end = self.longest_pause(since)
+        return end - start
+
+    def longest_pause(self, since):
+        """When those two acknowledgements came."""
         times = [at for at, _ in self.acknowledged]
         first = max((index for index, at in enumerate(times) if at <= since), default=0)
-        return max((after - before for before, after in zip(times[first:], times[first + 1 :])), default=0)
+        return max(zip(times[first:], times[first + 1 :]), key=lambda pair: pair[1] - pair[0], default=(since, since))
 
 
 class MovingSessions(threading.Thread):
