@@ -1009,7 +1009,7 @@ tests:
               series: default
               severity: warning
             exp_annotations:
-              summary: "The last backup of the state of cluster main failed"
+              summary: "The last backup of series default of cluster main failed"
               description: "`pgbastion doctor backup` names the cause."
 
   - name: "PGBastionBackupFailed 2: quiet"
@@ -1193,25 +1193,25 @@ tests:
     interval: 1m
     input_series:
       - series: 'pgbastion_data_backup_missing{cluster="main",instance="n1"}'
-        values: '1x1630'
+        values: '1x70'
     alert_rule_test:
-      - eval_time: 27h
+      - eval_time: 65m
         alertname: PGBastionDataBackupMissing
         exp_alerts:
           - exp_labels:
               cluster: main
               severity: warning
             exp_annotations:
-              summary: "Cluster main has no known backup of its table data"
-              description: "State backups contain no table data. `pgbastion doctor backup` says what is missing."
+              summary: "Cluster main has no restorable backup of its table data"
+              description: "Run `pgbastion backup setup`, or, if another tool backs the data up, `pgbastion pgconfig set cluster.data_backups=external`."
 
   - name: "PGBastionDataBackupMissing 2: quiet"
     interval: 1m
     input_series:
       - series: 'pgbastion_data_backup_missing{cluster="main",instance="n1"}'
-        values: '1x60 0x1570'
+        values: '1x50 0x20'
     alert_rule_test:
-      - eval_time: 27h
+      - eval_time: 65m
         alertname: PGBastionDataBackupMissing
         exp_alerts: []
 

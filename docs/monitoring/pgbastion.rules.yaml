@@ -321,7 +321,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The last backup of the state of cluster {{ $labels.cluster }} failed"
+          summary: "The last backup of series {{ $labels.series }} of cluster {{ $labels.cluster }} failed"
           description: "`pgbastion doctor backup` names the cause."
 
       - alert: PGBastionBackupUnverified
@@ -382,12 +382,12 @@ groups:
 
       - alert: PGBastionDataBackupMissing
         expr: max by (cluster) (pgbastion_data_backup_missing) == 1
-        for: 26h
+        for: 1h
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has no known backup of its table data"
-          description: "State backups contain no table data. `pgbastion doctor backup` says what is missing."
+          summary: "Cluster {{ $labels.cluster }} has no restorable backup of its table data"
+          description: "Run `pgbastion backup setup`, or, if another tool backs the data up, `pgbastion pgconfig set cluster.data_backups=external`."
 
       - alert: PGBastionDataBackupUnreadable
         expr: pgbastion_data_backup_check_failed == 1
