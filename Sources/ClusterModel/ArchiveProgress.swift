@@ -40,18 +40,12 @@ package struct ArchiveProgress: Sendable, Codable, Hashable {
 
     /// The file from which recovery to `timeline` reads this segment.
     package func name(segment: UInt64) -> String {
-        let owner: TimelineID = history.first { segment < $0.switchPoint.rawValue / segmentBytes }?.timeline ?? timeline
-        return [UInt64(owner.rawValue), segment / segmentsPerLog, segment % segmentsPerLog].map { (part: UInt64) -> String in
-            let digits: String = String(part, radix: 16, uppercase: true)
-            return String(repeating: "0", count: max(0, 8 - digits.count)) + digits
-        }.joined()
+        WALSegment(number: segment, towards: timeline, history: history, segmentBytes: segmentBytes).name(segmentBytes: segmentBytes)
     }
 
     /// nil unless recovery to `timeline` reads a segment of this name.
     package func segment(named name: String) -> UInt64? {
-        guard name.utf8.count == 24, let log = UInt32(name.dropFirst(8).prefix(8), radix: 16), let rest = UInt32(name.suffix(8), radix: 16)
-        else { return nil }
-        let segment: UInt64 = UInt64(log) * segmentsPerLog + UInt64(rest)
+        guard let segment = WALSegment(name: name, segmentBytes: segmentBytes)?.number else { return nil }
         return self.name(segment: segment) == name ? segment : nil
     }
 
@@ -64,6 +58,4 @@ package struct ArchiveProgress: Sendable, Codable, Hashable {
         return "the WAL archive has a gap from \(name(segment: gap.lowerBound)) to \(name(segment: last)), "
             + "so older base backups cannot be recovered beyond it; \(remedy)"
     }
-
-    private var segmentsPerLog: UInt64 { 0x1_0000_0000 / segmentBytes }
 }

@@ -15,14 +15,15 @@ struct ArchivedSegments: Sendable {
 
     /// nil if the repository lacks it.
     func time(of segment: WALSegment, segmentBytes: UInt64) -> Int64? {
-        let (high, low) = segment.number.quotientAndRemainder(dividingBy: 0x1_0000_0000 / segmentBytes)
-        return directories[UInt64(segment.timeline.rawValue) << 32 | high]?[UInt32(low)]
+        let (high, low): (UInt32, UInt32) = segment.parts(segmentBytes: segmentBytes)
+        return directories[UInt64(segment.timeline.rawValue) << 32 | UInt64(high)]?[low]
     }
 
     /// The number after that of the timeline's last segment; 0 if it has none.
     func end(of timeline: TimelineID, segmentBytes: UInt64) -> UInt64 {
         directories.filter { $0.key >> 32 == UInt64(timeline.rawValue) }.compactMap { (key: UInt64, files: Directory) -> UInt64? in
-            files.keys.max().map { (key & 0xFFFF_FFFF) * (0x1_0000_0000 / segmentBytes) + UInt64($0) + 1 }
+            guard let low = files.keys.max() else { return nil }
+            return WALSegment(timeline: timeline, high: UInt32(truncatingIfNeeded: key), low: low, segmentBytes: segmentBytes).number + 1
         }.max() ?? 0
     }
 }

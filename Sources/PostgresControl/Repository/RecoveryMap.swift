@@ -12,6 +12,20 @@ struct RecoveryMap: Sendable {
         var waitingSince: Int64?
     }
 
+    /// One history, and where it ends.
+    private struct Branch: Sendable {
+        var path: RecoveryPath
+        /// When it became the live one.
+        var since: Int64
+        var isPresent: Bool
+        /// The segments before this number should be in every repository.
+        var end: UInt64
+        /// No later time can be reached.
+        var latest: Int64
+        /// Why it does not lead to the present; nil if it does.
+        var obstacle: String?
+    }
+
     private struct Reach: Sendable {
         var backup: BackupStanza.Backup
         /// The first segment that the repository lacks.
@@ -33,49 +47,67 @@ struct RecoveryMap: Sendable {
     init(stanza: BackupStanza, version: String, isCurrent: Bool, tree: TimelineTree, segments: [Int64: ArchivedSegments], primary: Primary?)
     {
         self.version = version
-        segmentBytes = Self.segmentBytes(of: stanza.repositories.flatMap(\.backups), expected: primary?.segmentBytes)
+        let segmentBytes: UInt64 = Self.segmentBytes(of: stanza.repositories.flatMap(\.backups), expected: primary?.segmentBytes)
+        self.segmentBytes = segmentBytes
         let primary: Primary? = isCurrent ? primary : nil
         var tree: TimelineTree = tree
         // A new timeline's history file may still be on its way.
         if let path = primary?.path { tree.add(historyFile: TimelineHistoryFile.text(of: path.history), of: path.timeline) }
         let present: TimelineID? = primary?.path.timeline ?? tree.newest
-        for repository in stanza.repositories {
-            guard let own = segments[repository.key] else { continue }
-            var obstacles: [String: String?] = [:]
-            for history in tree.histories(including: present) {
-                let path: RecoveryPath = tree.path(to: history.timeline)
-                let isPresent: Bool = history.timeline == present
-                let seenEnd: UInt64 = segments.values.map { $0.end(of: path.timeline, segmentBytes: segmentBytes) }.max() ?? 0
-                let fork: UInt64 = (path.history.last?.switchPoint.rawValue ?? 0) / segmentBytes
-                let end: UInt64 = (isPresent ? primary?.archivedEnd : nil) ?? max(seenEnd, fork)
-                let ending: String? = !isCurrent ? Self.replaced : isPresent ? nil : Self.abandoned
-                var lastMissing: WALSegment?
-                for reach in reaches(of: repository.backups, on: path, in: own) {
-                    let lost: String? =
-                        reach.missing.number < end || reach.until == nil ? reach.missing.name(segmentBytes: segmentBytes) : nil
-                    let obstacle: String? = lost.map { "segment \($0) is missing" } ?? ending
-                    if isPresent {
-                        obstacles.updateValue(isCurrent ? obstacle : ending, forKey: reach.backup.label)
-                        lostSegments[repository.key] = reach.missing.number < end ? lost : nil
-                    }
-                    // A later backup with the same end lies within the period of the first.
-                    guard let archivedAt = reach.until, reach.missing != lastMissing else { continue }
-                    lastMissing = reach.missing
-                    // Source: pgBackRest restores a backup only to a later second than that of its end.
-                    let first: Int64 = reach.backup.finishedAt + 1
-                    let until: Int64 = max(first, min(archivedAt, (isPresent ? primary?.waitingSince : nil) ?? .max))
-                    guard history.since <= until else { continue }
-                    periods.append(
-                        RecoverablePeriod(
-                            from: "\(WallTime(seconds: max(first, history.since)))", until: "\(WallTime(seconds: until))",
-                            repository: repository.key, timeline: path.timeline.rawValue, postgresVersion: version, obstacle: obstacle))
-                }
-            }
-            for backup in repository.backups {
-                let unreached: String = !isCurrent ? Self.replaced : backup.firstSegment == nil ? Self.withoutWAL : Self.abandoned
-                backups.append(row(of: backup, in: repository.key, obstacle: obstacles[backup.label] ?? unreached))
-            }
+        var branches: [Branch] = []
+        for history in tree.histories(including: present) {
+            let path: RecoveryPath = tree.path(to: history.timeline)
+            let isPresent: Bool = history.timeline == present
+            let seenEnd: UInt64 = segments.values.map { $0.end(of: path.timeline, segmentBytes: segmentBytes) }.max() ?? 0
+            let fork: UInt64 = (path.history.last?.switchPoint.rawValue ?? 0) / segmentBytes
+            let live: Primary? = isPresent ? primary : nil
+            branches.append(
+                Branch(
+                    path: path, since: history.since, isPresent: isPresent, end: live?.archivedEnd ?? max(seenEnd, fork),
+                    latest: live?.waitingSince ?? .max, obstacle: !isCurrent ? Self.replaced : isPresent ? nil : Self.abandoned))
         }
+        for repository in stanza.repositories {
+            if let own = segments[repository.key] { add(repository, segments: own, branches: branches, isCurrent: isCurrent) }
+        }
+    }
+
+    private mutating func add(_ repository: BackupStanza.Repository, segments: ArchivedSegments, branches: [Branch], isCurrent: Bool) {
+        var obstacles: [String: String?] = [:]
+        for branch in branches {
+            let all: [Reach] = reaches(of: repository.backups, on: branch.path, in: segments)
+            periods += periodsOf(all, on: branch, repository: repository.key)
+            guard branch.isPresent, let newest = all.last else { continue }
+            for reach in all { obstacles.updateValue(branch.obstacle ?? obstacle(of: reach, on: branch), forKey: reach.backup.label) }
+            lostSegments[repository.key] = newest.missing.number < branch.end ? newest.missing.name(segmentBytes: segmentBytes) : nil
+        }
+        for backup in repository.backups {
+            let unreached: String = !isCurrent ? Self.replaced : backup.firstSegment == nil ? Self.withoutWAL : Self.abandoned
+            backups.append(row(of: backup, in: repository.key, obstacle: obstacles[backup.label] ?? unreached))
+        }
+    }
+
+    private func obstacle(of reach: Reach, on branch: Branch) -> String? {
+        guard reach.missing.number < branch.end || reach.until == nil else { return branch.obstacle }
+        return "segment \(reach.missing.name(segmentBytes: segmentBytes)) is missing"
+    }
+
+    private func periodsOf(_ reaches: [Reach], on branch: Branch, repository: Int64) -> [RecoverablePeriod] {
+        var found: [RecoverablePeriod] = []
+        var lastMissing: WALSegment?
+        for reach in reaches {
+            // A later backup with the same end lies within the period of the first.
+            guard let archivedAt = reach.until, reach.missing != lastMissing else { continue }
+            lastMissing = reach.missing
+            // Source: pgBackRest restores a backup only to a later second than that of its end.
+            let first: Int64 = reach.backup.finishedAt + 1
+            let until: Int64 = max(first, min(archivedAt, branch.latest))
+            guard branch.since <= until else { continue }
+            found.append(
+                RecoverablePeriod(
+                    from: "\(WallTime(seconds: max(first, branch.since)))", until: "\(WallTime(seconds: until))", repository: repository,
+                    timeline: branch.path.timeline.rawValue, postgresVersion: version, obstacle: obstacle(of: reach, on: branch)))
+        }
+        return found
     }
 
     private static let replaced: String = "another version of PostgreSQL took over"
@@ -84,9 +116,10 @@ struct RecoveryMap: Sendable {
 
     /// Of the backups on `path`, oldest first.
     private func reaches(of backups: [BackupStanza.Backup], on path: RecoveryPath, in segments: ArchivedSegments) -> [Reach] {
-        func time(_ number: UInt64) -> Int64? {
-            segments.time(of: path.segment(number: number, segmentBytes: segmentBytes), segmentBytes: segmentBytes)
+        func segment(_ number: UInt64) -> WALSegment {
+            WALSegment(number: number, towards: path.timeline, history: path.history, segmentBytes: segmentBytes)
         }
+        func time(_ number: UInt64) -> Int64? { segments.time(of: segment(number), segmentBytes: segmentBytes) }
         var unbroken: Range<UInt64> = 0..<0
         var found: [Reach] = []
         for backup in backups where path.isReachable(from: backup) {
@@ -100,7 +133,7 @@ struct RecoveryMap: Sendable {
             }
             found.append(
                 Reach(
-                    backup: backup, missing: path.segment(number: unbroken.upperBound, segmentBytes: segmentBytes),
+                    backup: backup, missing: segment(unbroken.upperBound),
                     until: unbroken.contains(last) ? time(unbroken.upperBound - 1) : nil))
         }
         return found

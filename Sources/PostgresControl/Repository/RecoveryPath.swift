@@ -14,11 +14,6 @@ package struct RecoveryPath: Sendable, Hashable {
         guard end.timeline < timeline else { return isReplica }
         return history.isEmpty || history.contains { $0.timeline == end.timeline && end.lsn <= $0.switchPoint }
     }
-
-    /// The file from which a recovery reads this segment. The one with a switch point belongs to the later timeline.
-    func segment(number: UInt64, segmentBytes: UInt64) -> WALSegment {
-        WALSegment(timeline: history.first { number < $0.switchPoint.rawValue / segmentBytes }?.timeline ?? timeline, number: number)
-    }
 }
 
 extension RecoveryPath {

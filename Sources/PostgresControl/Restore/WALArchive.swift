@@ -87,8 +87,8 @@ struct WALArchive: Sendable {
         let requested = requests.map(\.segment.timeline).max() ?? TimelineID(1)
         let (timeline, history) = followsLatest ? try followedTimeline(atLeast: requested) : (requested, [])
         func name(_ number: UInt64) -> String {
-            let owner = history.first { number < $0.switchPoint.rawValue / script.segmentBytes }?.timeline ?? timeline
-            return WALSegment(timeline: owner, number: number).name(segmentBytes: script.segmentBytes)
+            WALSegment(number: number, towards: timeline, history: history, segmentBytes: script.segmentBytes)
+                .name(segmentBytes: script.segmentBytes)
         }
         let isRestored = requests.contains { $0.segment.number == last && $0.isRestored }
         let problem = "segment \(name(last)) is \(isRestored ? "damaged" : "missing")"

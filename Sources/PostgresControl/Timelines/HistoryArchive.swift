@@ -29,8 +29,8 @@ struct HistoryArchive: Sendable {
             case .history(let number): survey.record(finding: try await finding(for: number))
             case .segment(let position):
                 let number = max(position.rawValue / segmentBytes, 1) - 1
-                let owner = history.first { number < $0.switchPoint.rawValue / segmentBytes }?.timeline ?? timeline
-                let name = WALSegment(timeline: owner, number: number).name(segmentBytes: segmentBytes)
+                let name = WALSegment(number: number, towards: timeline, history: history, segmentBytes: segmentBytes)
+                    .name(segmentBytes: segmentBytes)
                 survey.record(finding: try await fetch(name, reads: false) == nil ? .nothing : .history)
             }
         }

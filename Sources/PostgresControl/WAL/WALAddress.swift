@@ -2,38 +2,6 @@ import ClusterModel
 import Glibc
 import Host
 
-/// A file of `pg_wal`: 8 digits of timeline, 16 of segment number.
-struct WALSegment: Sendable, Hashable, Comparable {
-    var timeline: TimelineID
-    var number: UInt64
-
-    /// nil when `name` is not that of a segment.
-    init?(name: String, segmentBytes: UInt64) {
-        guard name.utf8.count == 24, let timeline = UInt32(name.prefix(8), radix: 16),
-            let high = UInt64(name.dropFirst(8).prefix(8), radix: 16), let low = UInt64(name.suffix(8), radix: 16)
-        else { return nil }
-        self.timeline = TimelineID(timeline)
-        number = high * (0x1_0000_0000 / segmentBytes) + low
-    }
-
-    init(timeline: TimelineID, number: UInt64) {
-        self.timeline = timeline
-        self.number = number
-    }
-
-    func name(segmentBytes: UInt64) -> String {
-        let each = 0x1_0000_0000 / segmentBytes
-        return [timeline.rawValue, UInt32(number / each), UInt32(number % each)].map(WALSegment.hex).joined()
-    }
-
-    static func < (a: WALSegment, b: WALSegment) -> Bool { (a.timeline, a.number) < (b.timeline, b.number) }
-
-    static func hex(_ value: UInt32) -> String {
-        let digits = String(value, radix: 16, uppercase: true)
-        return String(repeating: "0", count: 8 - digits.count) + digits
-    }
-}
-
 /// What a record of WAL begins with.
 ///
 /// - Source: PostgreSQL's `xlogrecord.h`: length, transaction, previous record, flags, resource manager. Records begin at multiples of 8
