@@ -14,7 +14,7 @@ FAILURE = pytest.StashKey[BaseException]()
 def pytest_addoption(parser):
     parser.addoption("--program", type=Path, default=SOURCE / ".build/install/pgbastion", help="the program under test")
     parser.addoption("--package", type=Path, help="the .deb that machines install (default: the one in .build/lab-package)")
-    parser.addoption("--jobs", type=int, default=2 * os.cpu_count(), help="tests that run at the same time")
+    parser.addoption("--jobs", type=int, default=2 * os.cpu_count(), help="the most tests that run at the same time")
     parser.addoption("--resume", action="store_true", help="skip the tests that have passed with the same inputs, and record the others")
     parser.addoption("--list", action="store_true", help="only list the tests that would run, with their recorded durations")
     parser.addoption("--build", help="a shell command that runs beside the first tests; those marked `swift` wait for it")

@@ -17,6 +17,7 @@ from . import image
 from .commands import SOURCE
 from .inputs import Record, keys_of
 from .namespaces import inside, make_mounts_private
+from .processors import Processors
 
 RESULTS = SOURCE / ".build/test-results"
 DEFAULT_TIMEOUT = 1800
@@ -34,6 +35,7 @@ class Scheduler:
         self.terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         self.running: dict[int, tuple[pytest.Item, float]] = {}
         self.build: subprocess.Popen | None = None
+        self.processors = Processors(os.cpu_count())
         # Tests that are selected as `short` must tolerate a busy machine.
         self.keeps_alone = self.options.markexpr != "short"
 
@@ -69,6 +71,7 @@ class Scheduler:
                     waiting.remove(item)
                     self.start(item)
                 self.collect()
+                self.processors.measure()
         finally:
             for process in [*self.running, *([self.build.pid] if self.build and self.build.poll() is None else [])]:
                 os.kill(process, signal.SIGTERM)
@@ -103,6 +106,8 @@ class Scheduler:
     def next_of(self, waiting: list[pytest.Item]) -> pytest.Item | None:
         if len(self.running) >= self.options.jobs or any(self.is_alone(item) for item, _ in self.running.values()):
             return None
+        if not self.processors.have_room(len(self.running)):
+            return None
         if self.build and self.build.poll():
             pytest.exit(f"the build has failed: {self.options.build}", returncode=1)
         is_building = self.build and self.build.returncode is None
@@ -119,6 +124,7 @@ class Scheduler:
         self.terminal.flush()
         if process := os.fork():
             self.running[process] = item, time.monotonic()
+            self.processors.forget()
             return
         try:
             with (results / "output").open("a") as output:
