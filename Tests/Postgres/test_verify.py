@@ -1,6 +1,7 @@
 """SE6: `verify` finds a flipped byte on any node, and raises no false alarm under load."""
 
 import json
+import os
 import random
 import signal
 import subprocess
@@ -146,3 +147,32 @@ def test_without_checksums_only_amcheck_counts(lab):
     expect(done.returncode == 9 and "REINDEX INDEX public.disordered" in done.stdout, f"{done.stdout} {done.stderr}")
     node.ask("REINDEX INDEX public.disordered")
     expect_intact(node)
+
+
+def test_lost_files_are_found_without_amcheck(lab):
+    cluster = lab.cluster(size=2, extra=LONG_LEASE)
+    first, second = cluster.nodes
+    first.initdb("--data-checksums")
+    cluster.start()
+    query(
+        first.socket, "CREATE TABLE t (n serial PRIMARY KEY, v text) WITH (autovacuum_enabled = off)",
+        "INSERT INTO t SELECT n, md5(n::text) FROM generate_series(1, 2000) n", "CREATE TABLE empty (v text)",
+        *(f"CREATE INDEX ON empty USING {method} (v)" for method in ("btree", "hash", "spgist", "brin")),
+        "CREATE UNLOGGED TABLE scratch (n serial PRIMARY KEY)", "CREATE TABLE parts (n int PRIMARY KEY) PARTITION BY HASH (n)",
+        "CREATE MATERIALIZED VIEW later AS TABLE t WITH NO DATA", "VACUUM (FREEZE, ANALYZE)")
+    write_everything(cluster)
+    expect_intact(first)
+    cases = [
+        ("public.t", None, "is missing"), ("public.empty", None, "is missing"), ("public.t_pkey", 0, "is empty"),
+        ("public.t_n_seq", 0, "is empty"), ("public.t", PAGE + 100, "is truncated within a page")]
+    for node in (first, second):
+        for name, size, problem in cases:
+            relative = first.ask(f"SELECT pg_relation_filepath('{name}')")
+            path = node.data / relative
+            content, aside = path.read_bytes(), path.with_name("aside")
+            path.rename(aside) if size is None else os.truncate(path, size)
+            status, data = verify(first)
+            found = [(entry["node"], each["name"], each["problem"]) for entry in data["nodes"] for each in entry["result"]["findings"]]
+            expect(status == 9 and found == [(node.name, name, f'the file "{relative}" {problem}')], f"status {status}: {data}")
+            aside.rename(path) if size is None else path.write_bytes(content)
+    expect_intact(first)

@@ -46,6 +46,20 @@ import Testing
         }
     }
 
+    @Test func `SE6 every file before the last one with pages is there and full`() {
+        let cases: [(sizes: [Int?], needsPage: Bool, problem: String?)] = [
+            ([0], false, nil), ([8], true, nil), ([64, 64, 8], false, nil), ([8, 0, 0], false, nil), ([0, nil, 0], false, nil),
+            ([nil], false, #"the file "base/5/9" is missing"#),
+            ([0], true, #"the file "base/5/9" is empty"#),
+            ([64, nil, 8], false, #"the file "base/5/9.1" is missing"#),
+            ([64, 56, 8], false, #"the file "base/5/9.1" is truncated"#),
+            ([0, 8], false, #"the file "base/5/9" is truncated"#),
+        ]
+        for (sizes, needsPage, problem) in cases {
+            #expect(FilePass.problem(sizes: sizes, fullSize: 64, needsPage: needsPage, path: "base/5/9") == problem, "\(sizes)")
+        }
+    }
+
     @Test func `SE6 a conflict or a missing library is no damage`() {
         let cases: [(state: String, message: String, meaning: StructurePass.Meaning)] = [
             ("XX001", #"invalid page in block 2 of relation "base/5/16399""#, .damage),

@@ -18,10 +18,10 @@ package enum VerifyOperation: CatalogueOperation {
     package static let definition: OperationDefinition = OperationDefinition(
         name: "verify", summary: "read every page on every data node to find damage",
         discussion: """
-            Each node checks its page headers, verifies the checksums in a base backup that it discards, and runs amcheck in the
-            databases that have that extension. No database is changed. A node with damage is avoided as the next primary until its
-            data are replaced or a later run finds them intact. The exit status is 9 for damage, 1 if a node could not be verified,
-            and 2 if some relations were checked neither by checksums nor by amcheck. An interruption stops the work.
+            Each node checks its page headers, verifies the checksums in a base backup that it discards, looks for missing files, and
+            runs amcheck in the databases that have that extension. No database is changed. A node with damage is avoided as the next
+            primary until its data are replaced or a later run finds them intact. The exit status is 9 for damage, 1 if a node could
+            not be verified, and 2 if some relations were checked neither by checksums nor by amcheck. An interruption stops the work.
             """,
         parameters: [
             ParameterDefinition(name: "node", kind: .nodeName, help: "only this node", example: "node2"),

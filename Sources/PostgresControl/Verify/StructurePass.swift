@@ -70,8 +70,7 @@ struct StructurePass: Sendable {
                 count += relations.count - skipped
                 if skipped > 0 { coverage.lacksRelation = true }
             } catch {
-                // A database that was dropped meanwhile is no loss. This also ends the pass if the server is gone.
-                if try await verifier.sessions.names().contains(database) { result.fail(error) }
+                if try await verifier.hasDatabase(database) { result.fail(error) }
             }
         }
         if count > 0 { result.checked.append("the structure of \(count) tables and B-tree indexes, by amcheck") }

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// Reads every page of one running server, in three passes that cover each other's blind spots. It changes no database.
+/// Reads every page of one running server, in four passes that cover each other's blind spots. It changes no database.
 struct Verifier: Sendable {
     struct Outcome: Sendable {
         let result: Verification
@@ -56,6 +56,7 @@ struct Verifier: Sendable {
                 result.leaveOut("checksums, which this cluster lacks: a changed value in a row is not found; `pg_checksums` enables them")
             }
             for finding in await PageNames(sessions: sessions, layout: layout).findings(for: pages) { result.add(finding) }
+            try await FilePass(verifier: self, layout: layout).run(result: &result)
             pageFindings = result.findings.count
             coverage = try await StructurePass(verifier: self, layout: layout).run(result: &result)
             result.isComplete = result.error == nil && (checksumsAreRead || coverage.lacking.isEmpty && !coverage.lacksRelation)
@@ -63,6 +64,9 @@ struct Verifier: Sendable {
         result.durationSeconds = start.duration(to: .now).inSeconds
         return Outcome(result: result, coverage: coverage, failedAmcheck: result.findings.dropFirst(pageFindings).compactMap(\.database))
     }
+
+    /// A database that was dropped meanwhile is no loss. This also ends a pass if the server is gone.
+    func hasDatabase(_ name: String) async throws(BastionError) -> Bool { try await sessions.names().contains(name) }
 
     /// Cancels the statements of any verification on this server. A session whose client is gone ends with its statement.
     func cancelStatements() async throws(BastionError) {
