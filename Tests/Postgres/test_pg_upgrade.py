@@ -248,8 +248,7 @@ def runbook(cluster):
 def clone(cluster):
     """Also without a way back, and with the primary in a data directory that cannot be renamed."""
     first, second, _ = cluster.nodes
-    # The replicas lack the settings in Debian's file until those become managed, a few seconds after the clone.
-    cluster.switch_over(second, retried=("replica.caught_up", "replica.can_take_over"))
+    cluster.switch_over(second)
     cluster.wait_until_whole(cluster.old_version)
     inode = (first.data / sql(first, "SELECT pg_relation_filepath('bulk')")).stat().st_ino
     done = start_upgrade(cluster, "--mode", "clone", "--keep-none")

@@ -27,6 +27,8 @@ CREATE UNLOGGED TABLE cache (id int PRIMARY KEY);
 DELETE FROM orders WHERE id % 7 = 0
 """
 DIGEST = "SELECT count(*) || ' ' || sum(hashtextextended(t::text, 0)::numeric) FROM {} t"
+# Those to which initdb gives another value than the built-in one.
+SETTINGS = "SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings WHERE name IN ('default_text_search_config', 'TimeZone')"
 TABLES = ["orders", "documents", "totals", "bulk", "(SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata)"]
 
 
@@ -70,7 +72,13 @@ class UpgradeCluster(Cluster):
         second.data.mkdir(parents=True, mode=0o700)
         second.data.parent.chmod(0o555)
         self.join_others()
+        self.wait_for_equal_settings()
         self.wait_until_whole(self.old_version)
+
+    def wait_for_equal_settings(self):
+        """Replicas lack the settings in Debian's file until the cluster has seen the difference for 3 s, and manages them."""
+        first, *replicas = self.nodes
+        wait("the replicas have the primary's settings", 120, lambda: {node.ask(SETTINGS) for node in replicas} == {first.ask(SETTINGS)})
 
     def start_writer(self, node):
         """Through the node's proxy, each row in a new session."""
@@ -123,8 +131,11 @@ class UpgradeCluster(Cluster):
             synchronous = self.nodes[0].status().get("synchronous") or {}
             return len(synchronous.get("members") or []) == 2 and not synchronous.get("changing")
 
+        def has_problems():
+            return any(row.get("readiness_problems") for node in self.nodes for row in node.status().get("nodes") or [])
+
         def is_ready():
-            return self.is_whole() and is_protected() and all(self.version(node) == version for node in self.nodes)
+            return self.is_whole() and is_protected() and not has_problems() and all(self.version(node) == version for node in self.nodes)
 
         wait(f"three healthy nodes of PostgreSQL {version}", 120 + self.megabytes // 4, is_ready)
 
