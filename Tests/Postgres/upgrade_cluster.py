@@ -27,7 +27,7 @@ CREATE UNLOGGED TABLE cache (id int PRIMARY KEY);
 DELETE FROM orders WHERE id % 7 = 0
 """
 DIGEST = "SELECT count(*) || ' ' || sum(hashtextextended(t::text, 0)::numeric) FROM {} t"
-# Those to which initdb gives another value than the built-in one.
+# Two of those to which initdb gives another value than the built-in one; the cluster aligns all of them together.
 SETTINGS = "SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings WHERE name IN ('default_text_search_config', 'TimeZone')"
 TABLES = ["orders", "documents", "totals", "bulk", "(SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata)"]
 
