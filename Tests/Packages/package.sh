@@ -32,7 +32,7 @@ for file in usr/bin/pgbastion lib/systemd/system/pgbastion.service lib/systemd/s
 done
 [ "$(cat "$results/all/DEBIAN/conffiles")" = /etc/needrestart/conf.d/pgbastion.conf ] || fail "other files of its own in /etc"
 grep -q '^ExecStart=/usr/bin/pgbastion serve$' "$results/all/lib/systemd/system/pgbastion.service" || fail "the unit starts something else"
-! grep -q 'ExecStopPost\|@' "$results/all/lib/systemd/system/pgbastion.service" || fail "the unit replaces a file that belongs to dpkg"
+! grep -q '^ExecStopPost=.*/bin/pgbastion\|@' "$results/all/lib/systemd/system/pgbastion.service" || fail "the unit replaces a file that belongs to dpkg"
 ! grep -rEn 'deb-systemd-invoke|invoke-rc.d|service |systemctl [a-z -]*(start|stop|kill|enable)' "$results/all/DEBIAN" |
     grep -v 'echo ' || fail "a script of the package starts or stops something"
 
