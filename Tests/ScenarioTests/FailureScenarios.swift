@@ -31,14 +31,22 @@ extension ScenarioTests.ThreeNodes {
             }
         }
 
+        /// A busy machine may take longer than the default lease to start a daemon. `test_disturbances.py` checks that limit alone.
         @Test func `a daemon that is back within the lease changes nothing (PR6)`() async throws {
             try await Scene.play("daemon of the primary killed, back after 1 s", touching: .primary, longestGap: .seconds(5)) { scene in
-                let postmaster = scene.sandbox.postmasterPID(scene.primary)
-                scene.sandbox.signal(SIGKILL, .daemon, scene.primary)
-                try await scene.isGone(.daemon, scene.primary)
+                let (sandbox, primary) = (scene.sandbox, scene.primary)
+                let postmaster = sandbox.postmasterPID(primary)
+                try sandbox.editConfigurations("/^failover:/a\\  primary_lease: 8s")
+                try await sandbox.wait("the longer lease", seconds: 20) { try sandbox.remainingLease(primary) > 7 }
+                sandbox.signal(SIGKILL, .daemon, primary)
+                try await scene.isGone(.daemon, primary)
                 try await scene.lasts(.seconds(1))
-                try scene.sandbox.startDaemon(scene.primary)
-                try await scene.sandbox.settled()
+                try sandbox.startDaemon(primary)
+                try await sandbox.settled()
+                try await sandbox.wait("a renewal by the new daemon", seconds: 20) { try sandbox.remainingLease(primary) > 7 }
+                // Without the key, the cluster would keep the lease that it has.
+                try sandbox.editConfigurations("s/primary_lease: 8s/primary_lease: 3s/")
+                try await sandbox.wait("the default lease", seconds: 20) { try sandbox.remainingLease(primary) <= 3 }
                 try await scene.nothingChanged(postmaster: postmaster)
             }
         }

@@ -112,10 +112,7 @@ extension ScenarioTests.RestoreScenarios {
             let made = try await moveToFirst(sandbox)
             let site = try RestoreSite(sandbox)
             try hold(ClientProgram.run("pause", on: nodes[0], of: sandbox).status == 0, "not paused")
-            try await sandbox.wait("the longer lease of the pause", seconds: 20) {
-                let page = Shell.run("curl -s http://127.0.0.1:\(nodes[0].metricsPort)/metrics").output
-                return try Siege.value("primary_lease_remaining_seconds", in: page) > 20
-            }
+            try await sandbox.wait("the longer lease of the pause", seconds: 20) { try sandbox.remainingLease(nodes[0]) > 20 }
             let servers = nodes.map { sandbox.postmasterPID($0) }
             for node in nodes { sandbox.signal(SIGKILL, .daemon, node) }
             // node3 keeps its old directory: a ghost of the former cluster.

@@ -25,6 +25,20 @@ extension Sandbox {
         try await wait("the end of \(node.name)'s daemon", seconds: 30) { self.daemonPID(node) == nil }
     }
 
+    /// Changes every member's configuration file with a sed script, and reloads it.
+    func editConfigurations(_ script: String) throws {
+        for node in members {
+            let edit = Shell.run("sed -i '\(script)' '\(layout.configuration(node))'")
+            let reload = ClientProgram.run("config reload", on: node, of: self)
+            try hold(edit.status == 0 && reload.status == 0, "\(edit); \(reload)")
+        }
+    }
+
+    /// In seconds, from the node's metrics.
+    func remainingLease(_ node: SandboxNode) throws -> Double {
+        try Siege.value("primary_lease_remaining_seconds", in: Shell.run("curl -s http://127.0.0.1:\(node.metricsPort)/metrics").output)
+    }
+
     /// Whether the node has a server whose processes are all stopped by a signal (LE13).
     func isSuspended(_ node: SandboxNode) -> Bool {
         guard let postmaster = postmasterPID(node) else { return false }
