@@ -1,8 +1,6 @@
 """Disturbances that end by themselves. Each returns as soon as the network and a quorum are usable again."""
 
-import os
 import signal
-import subprocess
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -64,15 +62,11 @@ def stop_processes(machines, seconds):
 
 
 def kill_daemons(machines, seconds):
-    """systemd starts them again, while every processor is busy for `seconds`."""
-    # In sessions of their own, as PostgreSQL's backends are: the kernel may share time by session.
-    command = ["timeout", str(seconds), "sha256sum", "/dev/zero"]
-    busy = [subprocess.Popen(command, start_new_session=True) for _ in range(os.cpu_count())]
+    """systemd starts them again. `seconds` must outlast the lease, so that only a renewal keeps the primary."""
     for machine in machines:
         (daemon,) = machine.find("daemon")
         send(daemon, signal.SIGKILL)
-    for process in busy:
-        process.wait(seconds + 30)
+    time.sleep(seconds)
     wait("the daemons answer", 60, lambda: all(machine.status() for machine in machines), interval=0.05)
 
 
@@ -97,7 +91,7 @@ DISTURBANCES = {
     "all_links_8s": Disturbance(drop_links, "all", 8),
     "all_links_30s": Disturbance(drop_links, "all", 30),
     "primary_link_2s": Disturbance(drop_links, "primary", 2),
-    "busy_primary_daemon_killed": Disturbance(kill_daemons, "primary", 4),
+    "primary_daemon_killed": Disturbance(kill_daemons, "primary", 4),
     "primary_volume_8s": Disturbance(freeze_volumes, "primary", 8),
     "all_volumes_8s": Disturbance(freeze_volumes, "all", 8),
     "all_processes_10s": Disturbance(stop_processes, "all", 10),

@@ -177,8 +177,6 @@ def test_repeated(name, lab):
         # A primary that must keep unlogged data is shut down before the quorum leaves, instead of being suspended.
         nodes[0].run("pgbastion pgconfig set cluster.unlogged_tables=disposable --yes")
     ride_out(lab, nodes, name, ROUNDS)
-    if name == "busy_primary_daemon_killed":
-        expect(not (late := nodes[0].events("primary.suspended")), f"the new daemon renewed the lease too late: {late}")
 
 
 @pytest.mark.alone

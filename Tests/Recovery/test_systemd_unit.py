@@ -1,13 +1,26 @@
-"""How systemd restarts the daemon. `test_disturbances.py` checks that it is quick after a crash."""
+"""How systemd restarts the daemon. `test_disturbances.py` checks that a primary rides that out."""
 
+import signal
 import time
 
 import pytest
 from Lab import expect, wait
+from Lab.machine import send
 
 pytestmark = pytest.mark.recovery
 CONFIGURATION = "/etc/pgbastion/pgbastion.yaml"
 RESTARTS = 4
+
+
+@pytest.mark.alone
+def test_killed_daemon_is_started_within_a_second(lab):
+    _, node, _ = nodes = lab.cluster(3)
+    (killed,) = node.find("daemon")
+    began = time.monotonic()
+    send(killed, signal.SIGKILL)
+    wait("another daemon runs", 60, lambda: node.find("daemon") not in ([], [killed]), interval=0.02)
+    expect((seconds := time.monotonic() - began) < 1, f"the restart took {seconds:.1f} s")
+    lab.wait_healthy(nodes)
 
 
 def test_error_exit_is_retried_once_a_second(lab):
