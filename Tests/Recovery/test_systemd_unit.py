@@ -6,9 +6,9 @@ import time
 import pytest
 from Lab import expect, wait
 from Lab.machine import send
+from offsite_cluster import CONFIGURATION
 
 pytestmark = pytest.mark.recovery
-CONFIGURATION = "/etc/pgbastion/pgbastion.yaml"
 RESTARTS = 4
 
 

@@ -36,7 +36,7 @@ extension Sandbox {
 
     /// In seconds, from the node's metrics.
     func remainingLease(_ node: SandboxNode) throws -> Double {
-        try Siege.value("primary_lease_remaining_seconds", in: Shell.run("curl -s http://127.0.0.1:\(node.metricsPort)/metrics").output)
+        try Siege.value("primary_lease_remaining_seconds", in: Siege.page(node.metricsPort))
     }
 
     /// Whether the node has a server whose processes are all stopped by a signal (LE13).

@@ -85,7 +85,7 @@ final class Siege: CustomStringConvertible {
     }
 
     /// The metrics page over a connection of its own.
-    private static func page(_ port: Int) throws -> String {
+    static func page(_ port: Int) throws -> String {
         let handle = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard handle >= 0 else { throw ScenarioFailure("no socket: \(String(cString: strerror(errno)))") }
         defer { close(handle) }
